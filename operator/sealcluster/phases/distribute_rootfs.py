@@ -35,8 +35,8 @@ INSTALL = ActionType("install", "install the root file system")
 FETCH_JOB, PARTS_JOB, FILES_JOB = "fetch-parts", ROOTFS, FILES
 OFFER_JOB, EXCHANGE_JOB = "offer-parts", "exchange-parts"
 
-EXCHANGE_PORT = 5001
-"""Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry."""
+EXCHANGE_PORT = 5002
+"""Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""
 MANY = 5
 """So many hosts that lack parts exchange them. For fewer, the registry alone is about as fast."""
 OFFER_QUEUE = "offer"

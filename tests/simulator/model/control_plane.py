@@ -12,6 +12,7 @@ from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
 from simulator.model.machine import ETCD_DATA, KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.network import ADDRESS_PORT, Network
 from simulator.model.pods import StaticPods
+from simulator.model.registry import DEBUG_PORT
 from simulator.model.timing import Timing
 
 CONTROL_PLANE_MANIFESTS = frozenset({"kube-apiserver.yaml", "kube-controller-manager.yaml", "kube-scheduler.yaml", "etcd.yaml"})
@@ -142,7 +143,7 @@ class ControlPlanes:
         if kube is not None and machine.units.active("kubelet") and kube.proxies.get(machine.name, now) < now:
             ports.add(10256)
         if machine.units.active("registry"):
-            ports.add(machine.registry.port)
+            ports |= {machine.registry.port, DEBUG_PORT}
         if kube is not None and self.pods.answers(machine, "kube-apiserver.yaml", now):
             ports.add(kube.port)
         if self.pods.answers(machine, "etcd.yaml", now):

@@ -10,6 +10,9 @@ from functools import lru_cache
 
 import bcrypt
 
+DEBUG_PORT = 5001
+"""The registries of real images listen here too, on all addresses."""
+
 
 def container_image(image: str, arch: str) -> bytes:
     """What stands for the manifest of a container image for this architecture."""
