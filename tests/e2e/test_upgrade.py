@@ -104,20 +104,34 @@ def test_an_upgrade_is_taken_back_in_the_middle(managed):
 
 
 def test_the_command_line_upgrades_a_small_cluster_and_changes_its_settings(site):
+    """Also: kubeadm's patches outlive both."""
     here = site(2, images=(f"kubernetes:{OLD}", *images(NEW)))
-    here.apply(here.document(["m1"], ["m2"], images=images(OLD)))
+    for name, directory in (("m1", "/etc/first"), ("m2", "/etc/others")):
+        here.lab.machines[name].exec(f"mkdir {directory} && echo 'containerLogMaxFiles: 9' >{directory}/kubeletconfiguration.yaml")
+    here.lab.machines["m1"].exec("echo 'metadata: {labels: {patched: by-me}}' >/etc/first/kube-scheduler.yaml")
+    patched = {**LAB_KUBEADM, "init": {"patches": {"directory": "/etc/first"}}, "join": {"patches": {"directory": "/etc/others"}}}
+
+    def assert_patched():
+        here.lab.machines["m1"].exec("grep 'patched: by-me' /etc/kubernetes/manifests/kube-scheduler.yaml")
+        for machine in here.lab.machines.values():
+            machine.exec("grep 'containerLogMaxFiles: 9' /var/lib/kubelet/config.yaml")
+
+    here.apply(here.document(["m1"], ["m2"], images=images(OLD), kubeadm=patched))
     cluster = Cluster(here.kubeconfig())
-    done = here.apply(here.document(["m1"], ["m2"], images=images(NEW)), timeout=900)
+    done = here.apply(here.document(["m1"], ["m2"], images=images(NEW), kubeadm=patched), timeout=900)
+    assert_patched()
     assert "upgrade Kubernetes" in done.stdout + done.stderr
     assert kubelets(cluster) == {"m1": (NEW, True), "m2": (NEW, True)}
 
     documents = {
+        **patched,
         "kubelet": {**LAB_KUBEADM["kubelet"], "maxPods": 77},
         "kubeProxy": {**LAB_KUBEADM["kubeProxy"], "metricsBindAddress": "127.0.0.1:10249"},
         "cluster": {"apiServer": {"extraArgs": [{"name": "goaway-chance", "value": "0.001"}]}},
     }
     before = proxies(cluster)
     here.apply(here.document(["m1"], ["m2"], images=images(NEW), kubeadm=documents))
+    assert_patched()
     assert {n["status"]["capacity"]["pods"] for n in cluster.get("nodes")["items"]} == {"77"}
     (server,) = cluster.pods("component=kube-apiserver", "kube-system")
     assert "--goaway-chance=0.001" in server["spec"]["containers"][0]["command"]

@@ -244,6 +244,8 @@ class KubeadmUpgrade:
     """True on the first control-plane host: it also upgrades the cluster's configuration."""
     parts: tuple[str, ...] = ()
     """Parts in the store with another kubeadm to use instead, for a version that the host does not install. They are deleted at the end."""
+    patches: str = ""
+    """Directory on the host with the user's patches. kubeadm does not remember it from `init` or `join`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -257,6 +259,8 @@ class KubeadmConfigure:
     """As for `KubeadmInit`. Only on control-plane hosts: they store it in the cluster, where all hosts read it."""
     hardened: bool = False
     """As for `KubeadmInit`."""
+    patches: str = ""
+    """As for `KubeadmUpgrade`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -257,13 +257,12 @@ def _kubeadm_join(op: ops.KubeadmJoin) -> Inputs:
 
 
 def _kubeadm_upgrade(op: ops.KubeadmUpgrade) -> Inputs:
-    return Inputs(
-        {"root": op.root, "version": op.version, "node": op.node, "role": op.role, "first": op.first, "parts": op.parts, "images": ()}
-    )
+    values: dict[str, Value] = {"root": op.root, "version": op.version, "node": op.node, "role": op.role, "first": op.first}
+    return Inputs({**values, "parts": op.parts, "patches": op.patches, "images": ()})
 
 
 def _kubeadm_configure(op: ops.KubeadmConfigure) -> Inputs:
-    return Inputs({"root": op.root, "node": op.node, "hardened": op.hardened}).put("in/config", op.config)
+    return Inputs({"root": op.root, "node": op.node, "hardened": op.hardened, "patches": op.patches}).put("in/config", op.config)
 
 
 def _kubeadm_reset(op: ops.KubeadmReset) -> Inputs:

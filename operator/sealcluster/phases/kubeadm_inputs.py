@@ -9,7 +9,7 @@ from sealcluster.core.ports import CertificatePolicy, NodeIdentity
 from sealcluster.core.view import INITIALIZED, JOINED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.environment import host_env
 from sealcluster.render.kubeadm.components import choose_proxy_mode
-from sealcluster.render.kubeadm.documents import certificate_names, parse_documents
+from sealcluster.render.kubeadm.documents import certificate_names, parse_documents, patches_directory
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments, NodeInputs, Taint, kubernetes_minor
 
 KUBEADM_FILE = "etc/kubeadm.yml"
@@ -75,6 +75,11 @@ def node_inputs(view: ClusterView, host: HostView) -> NodeInputs:
         cri_socket=_socket(env.get("SEALOS_SYS_CRI_ENDPOINT", "")),
         taints=taints,
     )
+
+
+def patches(view: ClusterView, host: HostView) -> str:
+    """Directory with the user's kubeadm patches on a joined host, from the kind of document that made it a node."""
+    return patches_directory(cluster_inputs(view), init=not host.done(JOINED))
 
 
 def _socket(value: str) -> str:

@@ -16,6 +16,7 @@ from sealcluster.core.updates import KUBEADM_UPGRADE, UPDATE
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW, minor
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, digest_role
+from sealcluster.phases.kubeadm_inputs import patches
 
 UPGRADE_JOB = KUBEADM_UPGRADE
 TOOLS = "bin"
@@ -90,7 +91,7 @@ async def upgrade(context: Context, view: ClusterView, host: HostView, image: Im
     upgraded = (h for h in others if h.done(UPGRADE_JOB, _digest(view, h, version)))
     # Hosts that have returned to an earlier version since do not count.
     first = host.is_control_plane and all(version_numbers(view.version_of(h)) < version_numbers(version) for h in upgraded)
-    op = KubeadmUpgrade(paths.rootfs(view.name), version, host.name, role, first=first, parts=parts)
+    op = KubeadmUpgrade(paths.rootfs(view.name), version, host.name, role, first=first, parts=parts, patches=patches(view, host))
     await context.executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason="KubeadmUpgradeFailed")
 
 

@@ -38,7 +38,7 @@ from sealcluster.phases.host_removal import running_job
 from sealcluster.phases.hosts_file import hosts_file_written
 from sealcluster.phases.init_control_plane import rootfs_digests
 from sealcluster.phases.join import API_SERVER, JOIN_JOB
-from sealcluster.phases.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.phases.kubeadm_inputs import cluster_inputs, node_inputs, patches
 from sealcluster.phases.kubernetes_versions import (
     UPGRADE_JOB,
     needs_kubeadm,
@@ -232,7 +232,7 @@ class Rollout(Phase):
             await upgrade(context, view, host, next(i for i in stages(view, host) if i.version == action.subject))
         elif action.type is CONFIGURE:
             config = render_init(cluster_inputs(view), node_inputs(view, host)).encode() if host.is_control_plane else b""
-            configure = KubeadmConfigure(paths.rootfs(view.name), host.name, config, hardened=view.state.hardened)
+            configure = KubeadmConfigure(paths.rootfs(view.name), host.name, config, view.state.hardened, patches(view, host))
             await executor.run(host.name, Job(SETTINGS, view.updates.settings, configure, timeout=900), reason="KubeadmUpgradeFailed")
         elif action.type is RUN:
             await executor.run(host.name, script_job(view, host, action.subject, joined=True), reason="ScriptFailed")

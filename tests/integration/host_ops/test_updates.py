@@ -165,3 +165,21 @@ async def test_kubelet_starts_again_after_a_script_that_failed(m1, calls):
     m1.file("/w/init.sh").write_text("exit 3\n")
     assert (await do(m1, RunScript("/w", "init.sh", joined=True))).rc == 3
     assert calls()[-1] == "systemctl restart kubelet.service"
+
+
+@pytest.mark.parametrize(
+    "op",
+    [
+        KubeadmUpgrade(ROOT, "v1.35.2", "n1", "control-plane", first=True, patches="/etc/my patches"),
+        KubeadmUpgrade(ROOT, "v1.35.2", "n1", patches="/etc/my patches"),
+        KubeadmConfigure(ROOT, "n1", patches="/etc/my patches"),
+    ],
+    ids=["first upgrade", "other upgrade", "settings"],
+)
+async def test_kubeadm_never_runs_without_the_users_patches(m1, calls, op):
+    refused = await do(m1, op)
+    assert (refused.rc, calls()) == (66, [])
+    assert "/etc/my patches (patches.directory in spec.kubeadm) is missing" in refused.log
+    m1.file(op.patches).mkdir()
+    await done(m1, op)
+    assert calls()[0].endswith(f" --patches={m1.file(op.patches)}")

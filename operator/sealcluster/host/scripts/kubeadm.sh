@@ -138,11 +138,20 @@ as_node() {
 	fi
 }
 
-# Checks of `kubeadm upgrade` that we leave out.
+# Without its patches, kubeadm would write static pods and settings of kubelet that lack them.
+require_patches() {
+	[ -z "$patches" ] || [ -d "$R$patches" ] ||
+		fail "applying kubeadm's patches: $patches (patches.directory in spec.kubeadm) is missing; restore it, or create it empty to drop the patches" 66
+}
+
+# kubeadm_upgrade <argument>...: runs `kubeadm upgrade` without these checks:
 # SystemVerification: kernels without a configuration file. CreateJob: its pod finds no place on a drained lone node.
 # ControlPlaneNodesReady: we have checked that, and a cordoned node is fine.
 # ImagePull: the images were pulled through the host's image service, which may know them by other names than containerd does.
-ignored=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull
+kubeadm_upgrade() {
+	as_node "$kubeadm" upgrade "$@" --certificate-renewal=false \
+		--ignore-preflight-errors=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull ${patches:+"--patches=$R$patches"}
+}
 
 # trust_in_kubeconfigs: makes in/ca (PEM in base64) the CA that the kubeconfigs in /etc/kubernetes trust, and root's copy of one.
 trust_in_kubeconfigs() {

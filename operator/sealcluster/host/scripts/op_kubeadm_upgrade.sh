@@ -13,6 +13,7 @@ keep_previous() {
 	# The snapshots of etcd that belong to old ones are gone.
 	find "$S/manifests" -maxdepth 1 -name 'v*' -mtime +90 -exec rm -rf {} +
 }
+require_patches
 [ "$role" != control-plane ] || keep_previous || fail "upgrading: copying the static pod manifests failed: $(disk_usage "$S")"
 
 # The new kubeadm runs while the old kubelet still does: the image's init script replaces kubelet afterwards.
@@ -28,9 +29,9 @@ fi
 
 : >in/began
 if [ -n "$first" ]; then
-	as_node "$kubeadm" upgrade apply "$version" --yes --certificate-renewal=false --ignore-preflight-errors="$ignored" || exit
+	kubeadm_upgrade apply "$version" --yes || exit
 else
-	as_node "$kubeadm" upgrade node --certificate-renewal=false --ignore-preflight-errors="$ignored" || exit
+	kubeadm_upgrade node || exit
 fi
 
 # From v1.35 on, kubelet does not start with this flag. Only the kubeadm of v1.35 removes it, and workers may skip that version.

@@ -99,6 +99,12 @@ def join_template(cluster: ClusterInputs) -> dict[str, Any]:
     return write_documents({"join": joined}, cluster.minor)["join"]
 
 
+def patches_directory(cluster: ClusterInputs, *, init: bool) -> str:
+    """Return `patches.directory` of the InitConfiguration or the JoinConfiguration; empty if there is none."""
+    key = "init" if init else "join"
+    return str(merge(_image(cluster)[key], _user(cluster)[key]).get("patches", {}).get("directory", ""))
+
+
 def certificate_names(cluster: ClusterInputs) -> CertificateNames:
     """Return the names that the certificates need in addition to those that kubeadm adds itself."""
     user, image = _user(cluster), _image(cluster)
