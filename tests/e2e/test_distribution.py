@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from labkit.cleanliness import assert_clean, picture
+from labkit.cluster import Cluster
 from labkit.product import wait_for
 from labkit.tinyimage import add_tiny
 
@@ -69,3 +70,25 @@ def test_eight_machines_take_little_longer_than_one(site, fault):
         machine.exec("systemctl is-active sealcluster-offers.service")
     here.cli("delete", "of-8", "--reset", "--yes", *here.flags())
     assert_clean(before, {machine.name: picture(machine) for machine in observed})
+
+
+def sent_by_the_registry(machine):
+    return int(machine.exec("iptables -t raw -L OUTPUT 1 -n -v -x").stdout.split()[1])
+
+
+@pytest.mark.parametrize(("rootfs", "running"), [("rough:v1.34.4", False), ("kubernetes:v1.34.4", True)], ids=["new", "running"])
+def test_five_new_workers_get_files_and_container_images_from_one_another(site, rootfs, running):
+    images, workers = (rootfs, "lab-cni:v1"), [f"m{n}" for n in range(2, 7)]
+    here = site(6, images=images)
+    first = here.lab.machines["m1"]
+    first.exec("iptables -t raw -A OUTPUT -o eth0 -p tcp --sport 5000")
+    if running:
+        here.apply(here.document(["m1"], images=images))
+    here.apply(here.document(["m1"], workers, images=images))
+    assert Cluster(here.kubeconfig()).ready_nodes() == {"m1", *workers}
+    served = sent_by_the_registry(first)
+    print(f"the registry sent {served / 1e6:.1f} MB to five workers")  # noqa: T201 - pytest shows it
+    assert 0 < served < 60e6, "manifests, pause and CoreDNS; kube-proxy alone would be more than twice as much"
+    for name in workers:
+        assert b"gc.root=sealcluster" not in here.lab.machines[name].exec("ctr -n k8s.io content ls").stdout
+        assert not here.lab.machines[name].exec("ls /var/lib/sealcluster/store").stdout

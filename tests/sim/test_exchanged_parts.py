@@ -8,6 +8,7 @@ from sealcluster.phases.distribute_rootfs import EXCHANGE_PORT
 from sim.lives import cluster, job_runs, live
 from simulator import scenarios
 from simulator.effects import SIDES
+from simulator.model.catalog import VERSION, with_layers
 
 ALL = bool(os.environ.get("SEALCLUSTER_EVERY_EFFECT"))
 WORKERS = tuple(f"w{n}" for n in range(1, 7))
@@ -47,8 +48,30 @@ def test_new_hosts_of_a_running_cluster_do_so_too():
     live(cluster("m1", "w1"), story)
 
 
+def push_layers(life):
+    for built in list(life.world.images.images.values()):
+        life.world.images.add(with_layers(built))
+
+
+@pytest.mark.parametrize("before", [WORKERS, (), WORKERS[:1]], ids=["new cluster", "one host", "running cluster"])
+def test_many_new_workers_get_no_layer_from_the_registry(before):
+    async def story(life):
+        push_layers(life)
+        await life.settled()
+        await life.wish(cluster("m1", *WORKERS))
+        alone = 1 if len(before) == 1 else 0
+        pulled = life.world.ledger.layers_pulled
+        assert (pulled[f"kube-proxy:{VERSION}"], pulled["cni/cni:v1"]) == (1 + alone, 0), "the registry host pulls from itself"
+        assert pulled["labring/lvscare:v4.3.7"] + pulled["library/haproxy:3.0"] == alone
+        assert "cni/cni:v1" in life.machine("w6").images
+        assert not any(life.machine(name).store for name in WORKERS)
+
+    live(cluster("m1", *before), story)
+
+
 def test_where_a_firewall_closes_the_port_the_registry_serves():
     async def story(life):
+        push_layers(life)
         life.world.network.closed_ports.add(EXCHANGE_PORT)
         await life.settled()
         assert ways(life, *WORKERS) == {name: ["exchange-parts", "fetch-parts"] for name in WORKERS}
@@ -68,6 +91,7 @@ def test_where_the_registry_host_can_offer_nothing_the_registry_serves():
 @pytest.mark.parametrize("fault", ["lies", "is slow", "dies"])
 def test_a_bad_host_holds_up_nobody(fault):
     async def story(life):
+        push_layers(life)
         bad = life.machine("w3")
         bad.sends_wrong_pieces = fault == "lies"
         bad.slow = 50.0 if fault == "is slow" else 1.0

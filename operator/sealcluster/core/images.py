@@ -12,6 +12,12 @@ from sealcluster.core.digest import digest
 VERSION = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 """A Kubernetes version, such as ``v1.34.4``."""
 
+NETWORK = "sealcluster.io/network"
+"""Label of an application image that is the pod network."""
+
+_LAYER_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_layers/sha256/([0-9a-f]+)/link")
+_TAG_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_manifests/tags/([^/]+)/current/link")
+
 
 def version_numbers(text: str) -> tuple[int, ...]:
     """The first version in the text as numbers, to compare it; empty if there is none."""
@@ -44,6 +50,15 @@ class RegistryTree:
     def digest_source(self) -> str:
         """Text whose digest identifies the content."""
         return "\n".join([*sorted(b.digest for b in self.blobs), *(f"{p} {d}" for p, d in sorted(self.links))])
+
+    def tags(self) -> list[tuple[str, str]]:
+        """Repository and tag of each container image."""
+        return [(found[1], found[2]) for path, _ in self.links if (found := _TAG_LINK.fullmatch(path))]
+
+    def layers(self) -> list[tuple[str, str]]:
+        """Repository and digest of each layer and image configuration."""
+        present = {blob.digest for blob in self.blobs if blob.size}
+        return [(found[1], found[2]) for path, _ in self.links if (found := _LAYER_LINK.fullmatch(path)) and found[2] in present]
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +95,11 @@ class ImageInfo:
     configs: tuple[Mapping[str, object], ...] = ()
     """Config documents of the image's own ``config.yml``."""
     registry: RegistryTree = field(default_factory=RegistryTree)
+
+    @property
+    def is_network(self) -> bool:
+        """True if the image says that it is the pod network. Nodes become Ready with it, and it works for hosts that join later."""
+        return self.labels.get(NETWORK) == "true"
 
 
 def image_set(images: Sequence[ImageInfo]) -> tuple[ImageInfo, ...]:

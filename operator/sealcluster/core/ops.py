@@ -79,6 +79,8 @@ class OfferParts:
     port: int
     token: str = field(repr=False)
     """Only those who know it get anything."""
+    tree: str = ""
+    """The registry's docker-distribution directory, whose blobs are offered too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,6 +172,10 @@ class PullImages:
     role: str
     """``control-plane``: all images of kubeadm; ``worker``: only kube-proxy and pause."""
     images: tuple[str, ...] = ()
+    layers: tuple[str, ...] = ()
+    """Blobs in the store that containerd gets first, so that it does not download them. They are deleted at the end."""
+    optional: tuple[str, ...] = ()
+    """More images that these layers belong to. Where one fails, kubelet pulls it when a pod needs it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -168,7 +168,7 @@ def _fetch_parts(op: ops.FetchParts) -> Inputs:
 
 
 def _offer_parts(op: ops.OfferParts, values: Mapping[str, Value] | None = None) -> Inputs:
-    inputs = Inputs({"address": op.address, "port": op.port, "piece_size": ops.PIECE, **(values or {})})
+    inputs = Inputs({"address": op.address, "port": op.port, "tree": op.tree, "piece_size": ops.PIECE, **(values or {})})
     return inputs.put("in/token", op.token + "\n").put("in/offer_parts", load("offer_parts"))
 
 
@@ -227,7 +227,8 @@ def _prepare_registry(op: ops.PrepareRegistry) -> Inputs:
 
 
 def _pull_images(op: ops.PullImages) -> Inputs:
-    return Inputs({"root": op.root, "version": op.version, "role": op.role, "images": op.images})
+    values: dict[str, Value] = {"root": op.root, "version": op.version, "role": op.role}
+    return Inputs({**values, "images": op.images, "layers": op.layers, "optional": op.optional})
 
 
 def _generate_csrs(op: ops.GenerateCSRs) -> Inputs:

@@ -31,8 +31,6 @@ from sealcluster.render.variables import expand
 
 RUN = ActionType("run", "run the commands of {subject}")
 
-NETWORK = "sealcluster.io/network"
-"""Label of an application image that is the pod network."""
 KUBE_PROXY, KUBE_PROXY_PORT = "kube-proxy to start", 10256
 """What the pod network waits for, and the port of kube-proxy's health check."""
 TIMEOUT = 1800.0
@@ -117,10 +115,10 @@ class ApplicationImages(Phase):
             return f"{view.updates.outdated_control_plane} to be updated"
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
             return f"Kubernetes {view.destination}"
-        if not is_network(image) or not _services_work(view, view.leader):
+        if not image.is_network or not _services_work(view, view.leader):
             joining = _joining(view)
             if joining:
-                return KUBE_PROXY if is_network(image) else f"{joining[0]} to join"
+                return KUBE_PROXY if image.is_network else f"{joining[0]} to join"
         registry = view.registry
         if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
             return "the registry to hold the images"
@@ -182,11 +180,6 @@ def _texts(view: ClusterView, image: ImageInfo) -> tuple[str, ...]:
     if spec is None or spec.args is None:
         return image.commands
     return (*image.commands[: image.entrypoint], *spec.args)
-
-
-def is_network(image: ImageInfo) -> bool:
-    """True if the image says that it is the pod network. Nodes become Ready with it, and it works for hosts that join later."""
-    return image.labels.get(NETWORK) == "true"
 
 
 def application_digest(view: ClusterView, image: ImageInfo) -> str:

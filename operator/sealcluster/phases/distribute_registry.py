@@ -16,7 +16,7 @@ from sealcluster.core.ops import CommitRegistry, Job, PrepareRegistry, RunScript
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
-from sealcluster.phases.distribute_rootfs import PARTS_REPOSITORY, parts_digest, parts_present, registry_serves, rootfs_ready
+from sealcluster.phases.distribute_rootfs import PARTS_REPOSITORY, common_layers, parts_digest, parts_present, registry_serves, rootfs_ready
 from sealcluster.phases.environment import REGISTRY_USER, host_env
 from sealcluster.phases.host_removal import PATIENCE, running_job
 from sealcluster.render.htpasswd import htpasswd
@@ -87,7 +87,7 @@ class DistributeRegistry(Phase):
         """Send, start, offer or fill."""
         host = view.hosts[action.host]
         if action.type is SEND:
-            blobs = [b.digest for b in view.registry_tree.blobs]
+            blobs = [*common_layers(view, host), *(b.digest for b in view.registry_tree.blobs)]  # other hosts may wait for the first ones
             missing = await context.executor.missing(host.name, blobs)
             await context.executor.send(host.name, [b for b in blobs if b in missing], context.progress)
         elif action.type is START:

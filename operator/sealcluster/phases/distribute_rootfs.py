@@ -3,13 +3,14 @@
 The first registry host gets them over SSH. Once its registry serves, all other hosts download from it, so that the operator sends each part
 once, not once per host. With `distribution: Copy`, on a lone host and after a failed download, parts are sent over SSH.
 
-When many hosts lack parts, they download them from one another, piece by piece, while the registry host still receives them. What they do not
-get in this way comes from the registry.
+When many hosts lack parts, they download them from one another, piece by piece, while the registry host still receives them. New hosts also
+get the layers of the container images that run on every worker. What they do not get in this way comes from the registry.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
@@ -21,6 +22,7 @@ from sealcluster.core.updates import FILES, ROOTFS
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.environment import REGISTRY_USER
+from sealcluster.phases.load_balancer import EXTERNAL, balancer, balancer_image
 from sealcluster.phases.rootfs_files import files_digest, rootfs_files
 
 PARTS_REPOSITORY = "sealcluster/parts"
@@ -100,10 +102,13 @@ class DistributeRootfs(Phase):
             await self._install(context, view, host)
             return
         if action.type is OFFER:
-            job = Job(OFFER_JOB, parts_digest(view, host), _offer_of(view, host), timeout=600)
+            offer = replace(_offer_of(view, host), tree=paths.registry_tree(view.name))
+            job = Job(OFFER_JOB, parts_digest(view, host), offer, timeout=600)
             await context.executor.run(host.name, job, reason="DistributionFailed")
             return
         parts = part_digests(view, host)
+        if action.type is EXCHANGE and not view.joined(host):
+            parts += common_layers(view, host)
         missing = await context.executor.missing(host.name, parts)
         needed = tuple(p for p in parts if p in missing)
         if action.type is SEND:
@@ -156,7 +161,6 @@ def exchange_ring(view: ClusterView) -> tuple[str, ...]:
         or str(view.spec.registry.distribution) != "Sync"
         or EXCHANGE_PORT in (view.spec.registry.port, view.spec.endpoint.port)
         or _ended(registry, OFFER_JOB, parts_digest(view, registry), "failed")
-        or _lost_parts(view, registry)
     ):
         return ()
     lacking = [h.name for h in view.desired if h.name != registry.name and _takes_part(view, h, registry)]
@@ -164,9 +168,19 @@ def exchange_ring(view: ClusterView) -> tuple[str, ...]:
     return (registry.name, *lacking) if begun or len(lacking) >= MANY else ()
 
 
-def _lost_parts(view: ClusterView, registry: HostView) -> bool:
-    """True if its store lacks parts that it once had. The registry has its own files. After a reboot, the store is only known once it offers parts."""
-    return _offers(registry) and registry.done(PARTS_JOB, parts_digest(view, registry)) and not _stored(view, registry)
+def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
+    """Layers of the container images that every worker runs: kube-proxy, the load balancer and the pod network.
+
+    They are the same for all hosts of an architecture, because hosts pass on only what they download themselves.
+    """
+    names = {"kube-proxy"}
+    worker = next((h for h in view.workers if view.images_for(h)), None)
+    if worker is not None and balancer(view, worker) != EXTERNAL:
+        names.add(balancer_image(view, worker).partition("@")[0].split("/")[-1].partition(":")[0])
+    images = view.desired_images(host)
+    found = [layer for i in image_set(images) for name, layer in i.registry.layers() if name.split("/")[-1] in names]
+    found += [layer for i in images if i.is_network for _, layer in i.registry.layers()]
+    return tuple(dict.fromkeys(found))
 
 
 def _takes_part(view: ClusterView, host: HostView, registry: HostView) -> bool:
@@ -237,10 +251,6 @@ def parts_present(view: ClusterView, host: HostView) -> bool:
     identity = parts_digest(view, host)
     if host.done(PARTS_JOB, identity) or host.running(PARTS_JOB, identity):
         return True
-    return _stored(view, host)
-
-
-def _stored(view: ClusterView, host: HostView) -> bool:
     return host.facts is not None and set(part_digests(view, host)) <= host.facts.parts
 
 

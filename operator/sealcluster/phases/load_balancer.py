@@ -166,21 +166,8 @@ def balancer_image(view: ClusterView, host: HostView) -> str:
             )
         return expand(labelled[-1], host_env(view, host))
     registry = f"{view.spec.registry.domain}:{view.spec.registry.port}"
-    tags = [t for i in _images(view, host) for t in _haproxy_tags(i.registry.links)]
+    tags = [f"{name}:{tag}" for i in _images(view, host) for name, tag in sorted(i.registry.tags()) if name.split("/")[-1] == "haproxy"]
     return f"{registry}/{tags[-1] if tags else 'haproxy:latest'}"
-
-
-def _haproxy_tags(links: tuple[tuple[str, str], ...]) -> list[str]:
-    """``haproxy:<tag>`` for every tag of a repository named haproxy in a registry tree."""
-    found = []
-    for path, _ in links:
-        fields = path.split("/")
-        if "_manifests" in fields and fields[-2:] == ["current", "link"]:
-            at = fields.index("_manifests")
-            if fields[at - 1] == "haproxy":
-                repository = "/".join(fields[fields.index("repositories") + 1 : at])
-                found.append(f"{repository}:{fields[at + 2]}")
-    return sorted(found)
 
 
 # --- its files ------------------------------------------------------------------------------------------------------------

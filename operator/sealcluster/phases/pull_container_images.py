@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import Job, PullImages
@@ -9,7 +11,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, digest_role
 from sealcluster.phases.bootstrap import bootstrapped
-from sealcluster.phases.distribute_rootfs import rootfs_ready
+from sealcluster.phases.distribute_rootfs import EXCHANGE_JOB, common_layers, rootfs_ready
 from sealcluster.phases.load_balancer import EXTERNAL, balancer_image
 
 PULL = ActionType("pull", "pull container images")
@@ -17,7 +19,7 @@ PULL_JOB = "pull"
 
 
 class PullContainerImages(Phase):
-    """Images come from the cluster's registry."""
+    """Images come from the cluster's registry, except for layers that a host has got from other hosts."""
 
     name = "pull-container-images"
     title = "pulling container images"
@@ -38,19 +40,28 @@ class PullContainerImages(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """One job per host."""
-        await context.executor.run(action.host, _job(view, view.hosts[action.host]), reason="ContainerImagePullFailed")
+        host = view.hosts[action.host]
+        op = _pull(view, host)
+        if host.facts is not None and EXCHANGE_JOB in host.facts.journal and not view.joined(host):
+            registry = f"{view.spec.registry.domain}:{view.spec.registry.port}"
+            network = (f"{registry}/{name}:{tag}" for i in view.images_for(host) if i.is_network for name, tag in i.registry.tags())
+            op = replace(op, layers=common_layers(view, host), optional=tuple(network))
+        await context.executor.run(host.name, Job(PULL_JOB, _digest(view, host), op, timeout=1200), reason="ContainerImagePullFailed")
 
 
-def _job(view: ClusterView, host: HostView) -> Job:
+def _pull(view: ClusterView, host: HostView) -> PullImages:
     own_balancer = not host.is_control_plane and str(view.spec.endpoint.load_balancer) != EXTERNAL
     extra = (balancer_image(view, host),) if own_balancer else ()
-    op = PullImages(paths.rootfs(view.name), view.version, "control-plane" if host.is_control_plane else "worker", extra)
-    return Job(PULL_JOB, digest(view.version, digest_role(host), *extra), op, timeout=1200)
+    return PullImages(paths.rootfs(view.name), view.version, "control-plane" if host.is_control_plane else "worker", extra)
+
+
+def _digest(view: ClusterView, host: HostView) -> str:
+    return digest(view.version, digest_role(host), *_pull(view, host).images)
 
 
 def pulled(view: ClusterView, host: HostView) -> bool:
     """True if the host has the container images of the spec's Kubernetes version."""
-    return host.done(PULL_JOB, _job(view, host).digest)
+    return host.done(PULL_JOB, _digest(view, host))
 
 
 def pulled_or_failed(view: ClusterView, host: HostView) -> bool:

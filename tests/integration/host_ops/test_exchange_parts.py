@@ -8,7 +8,7 @@ import socket
 
 import pytest
 
-from sealcluster.core.ops import PIECE, ExchangeParts, OfferParts, Pieces
+from sealcluster.core.ops import PIECE, CommitRegistry, ExchangeParts, OfferParts, Pieces
 from sealcluster.core.ports import FactsQuery
 from sshkit.machine import machine
 from sshkit.ops import do, done
@@ -91,6 +91,17 @@ async def test_a_part_that_is_still_being_received_is_offered(hosts):
     await asyncio.to_thread(wait_for, lambda: {"0", "1"} <= {f.name for f in pieces_of.glob("*")}, "the first two pieces to arrive", 30)
     seed(hosts[0], data)
     await download_ends
+    assert await parts(hosts[1]) == {digest}
+
+
+async def test_blobs_of_the_registry_are_offered_also_if_they_arrive_later(hosts):
+    data = os.urandom(PIECE + 5)
+    digest = hashlib.sha256(data).hexdigest()
+    await done(hosts[0], OfferParts(address(0), PORT, TOKEN, "/tree"))
+    seed(hosts[0], data)
+    await done(hosts[0], CommitRegistry("/tree", (digest,), ()))
+    assert await parts(hosts[0]) == frozenset()
+    await done(hosts[1], download(1, [data], 0))
     assert await parts(hosts[1]) == {digest}
 
 

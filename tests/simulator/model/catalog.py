@@ -7,13 +7,13 @@ import hashlib
 import io
 import tarfile
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
 from sealcluster.core.images import ImageInfo, Part, RegistryTree
 from sealcluster.images.manifest import MANIFEST_TYPES
 from simulator.model.content_ops import KUBEADM_IMAGES
-from simulator.model.registry import container_image
+from simulator.model.registry import container_image, container_layer
 
 VERSION = "v1.34.4"
 LVSCARE = "sealos.hub:5000/labring/lvscare:v4.3.7"
@@ -73,6 +73,18 @@ def _tree(images: tuple[str, ...], arch: str, content: dict[str, bytes]) -> Regi
         name, _, tag = image.rpartition(":")
         links.append((f"docker/registry/v2/repositories/{name}/_manifests/tags/{tag}/current/link", f"sha256:{digest}"))
     return RegistryTree(tuple(blobs), tuple(sorted(links)), tuple((blob.digest, MANIFEST_TYPES[0]) for blob in blobs))
+
+
+def with_layers(built: Built) -> Built:
+    """The same image with a layer for each container image. Most stories do without: each blob is one more effect to crash at."""
+    content, tree = dict(built.content), built.info.registry
+    for name, tag in tree.tags():
+        data = container_layer(f"{name}:{tag}", built.info.arch)
+        digest = hashlib.sha256(data).hexdigest()
+        content[digest] = data
+        link = (f"docker/registry/v2/repositories/{name}/_layers/sha256/{digest}/link", f"sha256:{digest}")
+        tree = replace(tree, blobs=(*tree.blobs, Part(digest, len(data))), links=(*tree.links, link))
+    return Built(replace(built.info, registry=tree), content)
 
 
 def rootfs(ref: str, arch: str = "amd64", version: str = VERSION) -> Built:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
+import hashlib
 import io
 import tarfile
 from functools import lru_cache, partial
@@ -11,7 +12,7 @@ from functools import lru_cache, partial
 from sealcluster.core.ops import CommitRegistry, ExchangeParts, FetchParts, InstallRootfs, OfferParts, PrepareRegistry, PullImages
 from simulator.model.execution import Execution, Failed
 from simulator.model.machine import Machine, Offers
-from simulator.model.registry import Tree
+from simulator.model.registry import Tree, container_layer
 from simulator.model.shell import MIRRORS
 
 KUBEADM_IMAGES = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "etcd", "coredns", "pause")
@@ -87,7 +88,7 @@ async def offer_parts(run: Execution, op: OfferParts) -> None:
     await run.spend(1.0)
     if op.port in run.machine.hardware.busy_ports:
         raise Failed(1, f"offering parts at {op.address}:{op.port}: sealcluster-offers.service has ended")
-    run.machine.offers = Offers(op.port, op.token, run.machine.boots, run.now + UNASKED)
+    run.machine.offers = Offers(op.port, op.token, run.machine.boots, run.now + UNASKED, op.tree)
 
 
 async def exchange_parts(run: Execution, op: ExchangeParts) -> None:
@@ -100,7 +101,7 @@ async def exchange_parts(run: Execution, op: ExchangeParts) -> None:
         if machine.files.full:
             raise Failed(1, "fallocate: fallocate failed: No space left on device")
         sources = [s for s in map(partial(_source, run, op.offer), (*op.sources, op.reserve)) if s is not None and s.name not in wrong]
-        found = next(((part, source) for part in missing for source in sources if part in source.store), None)
+        found = next(((part, source) for part in missing for source in sources if _has(source, part)), None)
         if found is None:
             if waited >= (300.0 if sources else 20.0):
                 return
@@ -111,8 +112,13 @@ async def exchange_parts(run: Execution, op: ExchangeParts) -> None:
         await run.spend(min(source.slow, 4.0) / len(op.parts))  # a piece that takes longer comes from another one
         if source.sends_wrong_pieces:
             wrong.add(source.name)
-        elif _source(run, op.offer, source.address) is source and part in source.store:
+        elif _source(run, op.offer, source.address) is source and _has(source, part):
             machine.store[part], waited = len(run.world.content[part]), 0.0
+
+
+def _has(source: Machine, part: str) -> bool:
+    tree = source.registry.trees.get(source.offers.tree) if source.offers is not None else None
+    return part in source.store or (tree is not None and part in tree.blobs)
 
 
 def _source(run: Execution, offer: OfferParts, address: str) -> Machine | None:
@@ -183,7 +189,7 @@ async def pull_images(run: Execution, op: PullImages) -> None:
         raise Failed(1, "crictl: connect: no such file or directory: containerd.sock")
     names = KUBEADM_IMAGES if op.role == "control-plane" else WORKER_IMAGES
     wanted = [f"{name}:{op.version}" for name in names]
-    wanted += [image.partition("/")[2] if ":" in image.partition("/")[0] else image for image in op.images]
+    wanted += [image.partition("/")[2] if ":" in image.partition("/")[0] else image for image in (*op.images, *op.optional)]
     for image in wanted:
         await run.spend(1.0 / len(wanted))
         if image not in machine.images:
@@ -193,6 +199,10 @@ async def pull_images(run: Execution, op: PullImages) -> None:
             if not mirror.runs_on(machine.hardware.arch, image):
                 raise Failed(1, f"crictl: {image} is not for {machine.hardware.arch}")
             machine.images.add(image)
+            layer = hashlib.sha256(container_layer(image, machine.hardware.arch)).hexdigest()
+            run.world.ledger.layers_pulled[image] += layer not in op.layers or layer not in machine.store
+    for layer in op.layers:
+        machine.store.pop(layer, None)
 
 
 def _mirror(run: Execution) -> Tree:

@@ -84,6 +84,8 @@ class Offers:
     token: str
     boot: int
     until: float
+    tree: str = ""
+    """Path of a registry tree whose blobs are offered too."""
 
 
 @dataclass

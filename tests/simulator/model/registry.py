@@ -19,6 +19,11 @@ def container_image(image: str, arch: str) -> bytes:
     return f"container image {image}{'' if arch == 'amd64' else f' for {arch}'}".encode()
 
 
+def container_layer(image: str, arch: str) -> bytes:
+    """What stands for its only layer."""
+    return b"layer of " + container_image(image, arch)
+
+
 @dataclass
 class Tree:
     """A docker-distribution directory tree."""

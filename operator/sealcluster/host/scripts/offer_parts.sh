@@ -4,7 +4,7 @@
 # input and output. A client sends the token, then any number of these lines:
 #   want <part> <number>...   answer: the number of one of these pieces that this host has, or `none`
 #   get <part> <number>       answer: the bytes of that piece
-# The client verifies each piece. A part that is still being received is offered too.
+# The client verifies each piece. A part that is still being received is offered too, and so are the blobs of a registry on this host.
 set -u
 cd "${0%/*}" || exit 1
 piece_size=$(<piece_size)
@@ -23,7 +23,7 @@ find_piece() {
 	local part=$1 complete=0 number
 	found=none
 	shift
-	if [ -f "$store/$part" ]; then
+	if [ -f "$store/$part" ] || [ -f "blobs/${part:0:2}/$part/data" ]; then
 		complete=9999999
 	elif [ -f "$store/$part.part" ]; then
 		complete=$(($(stat -c %s "$store/$part.part" 2>/dev/null || echo 0) / piece_size))
@@ -36,8 +36,8 @@ find_piece() {
 }
 
 send_piece() {
-	local file
-	for file in "$store/$1" "$store/$1.part" "$store/$1.get" "$store/$1"; do # its name changes once it is complete
+	local file blob=blobs/${1:0:2}/$1/data
+	for file in "$store/$1" "$blob" "$store/$1.part" "$store/$1.get" "$store/$1" "$blob"; do # its name changes once it is complete
 		{ exec 8<"$file"; } 2>/dev/null || continue
 		: >"sent/$1.$2"
 		dd bs="$piece_size" skip="$2" count=1 status=none <&8
