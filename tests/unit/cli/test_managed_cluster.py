@@ -149,7 +149,10 @@ def test_retry_annotates_the_object(plane):
     assert body["metadata"]["annotations"]["sealcluster.io/retry"].startswith("2027-01-15T08:00:0")
 
 
-def test_retry_acknowledges_a_lost_host_and_refuses_what_has_no_effect(plane):
+@pytest.mark.parametrize(
+    "words", [["retry"], ["restore", "--snapshot", "default-m1/4812", "--yes"], ["rotate-encryption-key"], ["rotate-authorities"]]
+)
+def test_commands_acknowledge_a_lost_host_and_refuse_what_has_no_effect(plane, words):
     server = plane.environment.kube
     path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
     gone = {"name": "w1", "state": "Failed", "reason": "LostHostNeedsAcknowledgement", "machineID": "abc"}
@@ -157,10 +160,11 @@ def test_retry_acknowledges_a_lost_host_and_refuses_what_has_no_effect(plane):
     plane.environment.loop.run_until_complete(
         server.request("PATCH", path, doing="writing status", content_type="application/merge-patch+json", body=change)
     )
-    for value, says in (("w1=xyz", "use w1=abc"), ("default-m1=x", "default-m1 is still in spec.hosts")):
-        refused = plane("retry", "default", "-n", "clusters", "--acknowledge-lost", value)
+    stays = [] if "restore" in words else [("default-m1=x", "default-m1 is still in spec.hosts")]
+    for value, says in (("w1=xyz", "use w1=abc"), *stays):
+        refused = plane(*words, "default", "-n", "clusters", "--acknowledge-lost", value)
         assert (refused.code, says in refused.err) == (2, True)
-    assert plane("retry", "default", "-n", "clusters", "--acknowledge-lost", "w1=abc").code == 0
+    assert plane(*words, "default", "-n", "clusters", "--acknowledge-lost", "w1=abc").code == 0
     body = json.loads(plane("status", "-n", "clusters", "-o", "json").out)
     assert body["metadata"]["annotations"]["sealcluster.io/acknowledge-lost"] == "w1=abc"
 

@@ -39,7 +39,7 @@ def restore(
         name, status = managed_cluster.read_status(context, management, cluster)
         unfinished = managed_cluster.unfinished_request(context, management, name, RESTORE_ANNOTATION, EtcdRestore.name)
         confirm("restore", name, _effect(name, status.snapshots or (), snapshot), yes=yes)
-        where = managed_cluster.annotate(context, management, name, _annotations(context, snapshot, unfinished))
+        where = managed_cluster.annotate(context, management, name, _annotations(context, snapshot, unfinished), wait.lost_hosts)
         print_message(f"asked the operator to restore {where} from {snapshot}; to follow it: kubectl seal status {name} --watch")
         return
     records = context.records(cluster)

@@ -42,7 +42,7 @@ def rotate_authorities(
         wanted = _annotations(context, RotationRecord(request, running), retire=retire)
         if retire:
             confirm("retire the former certificate authorities of", name, REFUSED, yes=yes)
-        where = managed_cluster.annotate(context, management, name, wanted)
+        where = managed_cluster.annotate(context, management, name, wanted, wait.lost_hosts)
         print_message(
             f"asked the operator to replace the certificate authorities of {where}; to follow it: kubectl seal status {name} --watch"
         )

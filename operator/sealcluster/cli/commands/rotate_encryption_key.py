@@ -23,7 +23,7 @@ def rotate_encryption_key(
         unfinished = managed_cluster.unfinished_request(
             context, management, cluster, ROTATE_ENCRYPTION_KEY_ANNOTATION, ReplaceEncryptionKey.name
         )
-        where = managed_cluster.annotate(context, management, cluster, _annotations(context, unfinished))
+        where = managed_cluster.annotate(context, management, cluster, _annotations(context, unfinished), wait.lost_hosts)
         print_message(f"asked the operator to rotate the encryption key of {where}; it takes about five minutes")
         return
     records = context.records(cluster)

@@ -43,7 +43,7 @@ def snapshots(
     if managed_cluster.is_selected(context, management, cluster):
         if take:
             where = managed_cluster.annotate(
-                context, management, cluster, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}
+                context, management, cluster, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}, lost={}
             )
             print_message(f"asked the operator to take snapshots of {where} now")
             return

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import yaml
 
-from sealcluster.api import RETRY_ANNOTATION, Host, SealClusterStatus
+from sealcluster.api import RESTORE_ANNOTATION, RETRY_ANNOTATION, Host, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import default_kubeconfigs
@@ -166,26 +166,22 @@ def kubeconfig(context: Context, management: ManagementOptions, cluster: str | N
 
 def retry(context: Context, management: ManagementOptions, cluster: str | None, lost: Mapping[str, str]) -> None:
     """Annotates the object. The operator then retries failed steps at once, and releases `lost` hosts (machine IDs by host name)."""
+    where = annotate(context, management, cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))}, lost)
+    print_message(f"asked the operator to retry {where} now")
+
+
+def annotate(
+    context: Context, management: ManagementOptions, cluster: str | None, annotations: Mapping[str, str], lost: Mapping[str, str]
+) -> str:
+    """Annotates the object, which asks the operator for something, and acknowledges `lost` hosts. Returns namespace and name."""
 
     async def ask(client: KubeClient, namespace: str) -> str:
         body = await _object(client, namespace, cluster)
-        name = str(body["metadata"]["name"])
-        annotations = {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))}
+        name, wanted = str(body["metadata"]["name"]), dict(annotations)
         if lost:
-            _check_lost_hosts(body, lost)
-            annotations |= acknowledge(body["metadata"].get("annotations") or {}, lost)
-        await client.patch(SEALCLUSTERS, name, {"metadata": {"annotations": annotations}}, namespace)
-        return f"{namespace}/{name}"
-
-    print_message(f"asked the operator to retry {_ask(context, management, ask)} now")
-
-
-def annotate(context: Context, management: ManagementOptions, cluster: str | None, annotations: Mapping[str, str]) -> str:
-    """Annotates the object, which asks the operator for something. Returns namespace and name."""
-
-    async def ask(client: KubeClient, namespace: str) -> str:
-        name = str((await _object(client, namespace, cluster))["metadata"]["name"])
-        await client.patch(SEALCLUSTERS, name, {"metadata": {"annotations": dict(annotations)}}, namespace)
+            _check_lost_hosts(body, lost, restoring=RESTORE_ANNOTATION in annotations)
+            wanted |= acknowledge(body["metadata"].get("annotations") or {}, lost)
+        await client.patch(SEALCLUSTERS, name, {"metadata": {"annotations": wanted}}, namespace)
         return f"{namespace}/{name}"
 
     return _ask(context, management, ask)
@@ -211,10 +207,10 @@ def read_status(context: Context, management: ManagementOptions, cluster: str | 
     return shown.name, shown.status
 
 
-def _check_lost_hosts(body: Body, lost: Mapping[str, str]) -> None:
-    """Refuses an acknowledgement without effect, by the status of the object."""
+def _check_lost_hosts(body: Body, lost: Mapping[str, str], *, restoring: bool) -> None:
+    """Refuses an acknowledgement without effect, by the status of the object. A restore also leaves out hosts that are still in the spec."""
     known = {host.name: host for host in _view(body).status.hosts}
-    wanted = set() if body["metadata"].get("deletionTimestamp") else {host["name"] for host in body["spec"]["hosts"]}
+    wanted = set() if restoring or body["metadata"].get("deletionTimestamp") else {host["name"] for host in body["spec"]["hosts"]}
     for name, machine in lost.items():
         host = known.get(name)
         leaves = host is not None and host.reason == Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT  # also a host whose role changed
