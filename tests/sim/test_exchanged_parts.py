@@ -49,8 +49,8 @@ def test_new_hosts_of_a_running_cluster_do_so_too():
 
 
 def push_layers(life):
-    for built in list(life.world.images.images.values()):
-        life.world.images.add(with_layers(built))
+    for built in list(life.sim.images.images.values()):
+        life.sim.images.add(with_layers(built))
 
 
 @pytest.mark.parametrize("before", [WORKERS, (), WORKERS[:1]], ids=["new cluster", "one host", "running cluster"])

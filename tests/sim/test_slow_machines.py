@@ -1,8 +1,12 @@
 """A machine that answers slowly, or not at all, holds up nobody but itself."""
 
+import asyncio
+
 import pytest
 
+from sim.lives import cluster, live
 from simulator import clock, scenarios, specs
+from simulator.model.images import HELLO
 from simulator.simulation import Simulation
 
 
@@ -42,3 +46,37 @@ def test_a_machine_that_lost_its_network_holds_up_no_other(healthy):
         world.network.cut.add(machine.name)
 
     assert seconds_until_the_others_joined(cut) <= 1.01 * healthy
+
+
+def joined_when_hello_ran(before, hosts, slow):
+    """`before`: hosts of a running cluster without that application; empty: the cluster is new."""
+    found = set()
+    spec = cluster(*hosts, images=[*specs.spec().dump()["images"], {"name": "hello", "ref": HELLO}])
+
+    async def story(life):
+        if before:
+            await life.settled()
+            await asyncio.sleep(60)  # clocks of hosts are known to a few seconds
+            life.sim.wish(spec)
+        await life.until(lambda r: sum(h.done("claim") for h in r.view.desired) == len(hosts))
+        for name in slow:
+            life.machine(name).slow = 20.0
+        view = (await life.until(lambda r: "hello" in r.view.state.guests)).view
+        found.update(h.name for h in view.desired if view.joined(h))
+        await life.settled()
+
+    live(cluster(*before) if before else spec, story)
+    return found
+
+
+@pytest.mark.parametrize("hosts", [("m1", "w1", "w2"), ("m1", "m2", "m3"), ("m1", "m2", "w1", "m3")])
+def test_applications_do_not_wait_for_a_slow_machine(hosts):
+    assert joined_when_hello_ran((), hosts, slow=hosts[-1:]) == set(hosts[:-1])
+
+
+def test_applications_wait_for_half_of_the_workers():
+    assert joined_when_hello_ran((), ("m1", "w1", "w2", "w3"), slow=("w2", "w3")) > {"m1", "w1"}
+
+
+def test_an_application_that_comes_with_a_new_worker_waits_for_it():
+    assert "w3" in joined_when_hello_ran(("m1", "w1", "w2"), ("m1", "w1", "w2", "w3"), slow=("w3",))

@@ -6,6 +6,7 @@ The state record holds the result of an application's commands, not a host: ever
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from dataclasses import replace
 
@@ -18,7 +19,7 @@ from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.ops import Guest, Job
 from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.state import STARTED, GuestRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import CLAIMED, JOINED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.phases.distribute_registry import tree_ready
 from sealcluster.phases.environment import application_env, host_env
@@ -26,6 +27,7 @@ from sealcluster.phases.etcd_restore import before_restore
 from sealcluster.phases.host_removal import ours, running_job
 from sealcluster.phases.join import API_SERVER
 from sealcluster.phases.preflight import CLUSTER, preflight
+from sealcluster.phases.pull_container_images import pulled_or_failed
 from sealcluster.phases.rootfs_files import application_files
 from sealcluster.render.variables import expand
 
@@ -116,9 +118,9 @@ class ApplicationImages(Phase):
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
             return f"Kubernetes {view.destination}"
         if not image.is_network or not _services_work(view, view.leader):
-            joining = _joining(view)
+            joining = _without_slow(view, _joining(view))
             if joining:
-                return KUBE_PROXY if image.is_network else f"{joining[0]} to join"
+                return KUBE_PROXY if image.is_network else f"{joining[0].name} to join"
         registry = view.registry
         if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
             return "the registry to hold the images"
@@ -204,10 +206,28 @@ def _services_work(view: ClusterView, leader: HostView) -> bool:
     return (leader.facts is not None and KUBE_PROXY_PORT in leader.facts.listening) or sum(view.joined(h) for h in view.desired) > 1
 
 
-def _joining(view: ClusterView) -> list[str]:
+def _joining(view: ClusterView) -> list[HostView]:
     """Hosts that will join without help: neither failing ones, nor those that preflight excludes until somebody repairs them."""
     waiting = [h for h in view.desired if not view.joined(h) and not view.failing(h)]
     if all(ours(view, h) for h in waiting):
-        return [h.name for h in waiting]
+        return waiting
     unfit = {c.host for c in preflight(view) if c.blocks and c.scope != CLUSTER}
-    return [h.name for h in waiting if ours(view, h) or h.name not in unfit]
+    return [h for h in waiting if ours(view, h) or h.name not in unfit]
+
+
+def _without_slow(view: ClusterView, joining: list[HostView]) -> list[HostView]:
+    """Leaves out the hosts that still download once half of the new workers have joined, or half of the new hosts if there are no workers.
+
+    New are those that had not joined when the joining ones were claimed: an application that comes with new hosts may be meant for them.
+    """
+    claimed = min((_seconds_since(view, h, CLAIMED) for h in joining), default=math.inf)
+    if claimed == math.inf:
+        return joining
+    faster = sum(_seconds_since(view, h, JOINED) <= claimed for h in view.workers or view.desired)
+    slower = sum(not (h.is_control_plane and view.workers) for h in joining)
+    return [h for h in joining if pulled_or_failed(view, h)] if faster >= max(1, slower) else joining
+
+
+def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:
+    """Seconds since a step was done, by the host's own clock; infinite if it was not."""
+    return view.clock_of(host) - host.facts.journal[step].time if host.facts is not None and host.done(step) else math.inf
