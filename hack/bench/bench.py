@@ -240,11 +240,8 @@ def _asked_pass(management: plane.Plane) -> float:
     request = str(time.time_ns())
     began = time.monotonic()
     management.kubectl("annotate", "sealcluster", "ha", f"sealcluster.io/retry={request}", "--overwrite")
-    while time.monotonic() - began < LIMIT:
-        if management.kubectl("get", "sealcluster", "ha", "-o", "jsonpath={.status.lastHandledRetryAt}").stdout.strip() == request:
-            return time.monotonic() - began
-        time.sleep(0.05)
-    raise SystemExit("the operator does not handle a retry request")
+    management.kubectl("wait", f"--for=jsonpath={{.status.lastHandledRetryAt}}={request}", "sealcluster/ha")
+    return time.monotonic() - began
 
 
 def _first_pass(home: Path, machines: int) -> float:
@@ -258,7 +255,7 @@ def _first_pass(home: Path, machines: int) -> float:
     while _metric(READY) != 1 or _metric(COMMANDS) < machines:
         if time.monotonic() > deadline:
             raise SystemExit("the second operator does not report the cluster as Ready")
-        time.sleep(0.02)
+        time.sleep(0.05)
     return time.monotonic() - began
 
 

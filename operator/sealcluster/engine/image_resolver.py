@@ -61,7 +61,7 @@ class ImageResolver:
         if last := next((image for image in infos if image.type == "rootfs" and image not in stage), None):
             self._observer.destinations[arch] = last
         self._observer.image_refs = (*refs, *_on_the_way(self._observer.state))
-        self._observer.stale |= {h.name for h in self._observer.view({}).control_plane}
+        self._observer.check_certificates()  # the version decides which ones hosts need
 
     async def release(self) -> None:
         """Free the images' content in the store. Call it when the engine ends."""

@@ -190,8 +190,7 @@ class Observer:
         try:
             before, self.pki = self.pki, await self.ports.management.load_pki()
             if before != self.pki:  # no plan may see new authorities beside what hosts lacked under the former ones
-                for name, observation in self.observations.items():
-                    self._check_certificates(name, observation)
+                self.check_certificates()
             self.kubeconfig = await self.ports.management.load_kubeconfig()
             self.kubeconfig_renewal = (
                 self.ports.certs.kubeconfig_renewal(self.pki, self.kubeconfig) if self.pki and self.kubeconfig else None
@@ -331,6 +330,11 @@ class Observer:
         if observation is None or (observation.facts is None and observation.error is None):
             return name not in self.state.inventory
         return observation.facts is not None and not (observation.facts.done(JOINED) or observation.facts.done(INITIALIZED))
+
+    def check_certificates(self) -> None:
+        """Compare the observed certificates of all hosts with the policy again."""
+        for name, observation in self.observations.items():
+            self._check_certificates(name, observation)
 
     def _check_certificates(self, name: str, observation: Observation) -> None:
         spec = self.host_spec(name)

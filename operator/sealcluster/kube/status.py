@@ -162,7 +162,8 @@ class StatusWriter:
 
 
 def outline(status: Mapping[str, Any]) -> tuple[Any, ...]:
-    """The urgent parts of a status: conditions without messages, generation, phase and current step."""
+    """The urgent parts of a status: conditions without messages, generation, phase, current step, and the answer to a retry."""
     conditions = [(c.get("type"), c.get("status"), c.get("reason"), c.get("observedGeneration")) for c in status.get("conditions") or ()]
     progress = status.get("progress") or {}
-    return conditions, status.get("observedGeneration"), status.get("phase"), progress.get("phase"), progress.get("done")
+    step = progress.get("phase"), progress.get("done")
+    return conditions, status.get("observedGeneration"), status.get("phase"), step, status.get("lastHandledRetryAt")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
@@ -22,6 +23,7 @@ from sealcluster.pki.keys import (
     generate_key,
     key_pem,
     load_key,
+    public_key_of,
     spki,
 )
 
@@ -29,14 +31,15 @@ BACKDATE = timedelta(minutes=5)
 """How far `notBefore` lies in the past, so that hosts with a slightly slow clock accept the certificate."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class Authority:
     """A CA certificate and its private key, parsed once for signing many certificates."""
 
     name: str
     """``ca``, ``etcd`` or ``proxy``: the suffix of the CA's Secret, also used in errors."""
     certificate: x509.Certificate
-    key: PrivateKey = field(repr=False)
+    key_pem: bytes = field(repr=False)
+    """The private key. Secret."""
     link: str = ""
     """This CA's certificate as signed by the CA that it replaced, in PEM. It follows every certificate that this CA signs."""
 
@@ -45,15 +48,15 @@ class Authority:
         """The certificate as PEM text, one block."""
         return self.certificate.public_bytes(Encoding.PEM).decode()
 
-    @property
-    def key_pem(self) -> bytes:
-        """The private key as kubeadm writes it. Secret."""
-        return key_pem(self.key)
+    @cached_property
+    def key(self) -> PrivateKey:
+        """The validated private key. Only signing needs it, and observations must not wait for its validation."""
+        return load_key(self.key_pem, f"the CA {self.name!r}")
 
     @property
     def public_key(self) -> PublicKey:
         """The public key, which verifies the certificates that this CA signed."""
-        return self.key.public_key()
+        return accept_public_key(self.certificate.public_key(), f"the CA {self.name!r}")
 
     def successor(self, validity: timedelta, now: datetime) -> Authority:
         """Create the CA that replaces this one, with its link. Its own name tells it from this one for clients that choose by name."""
@@ -80,7 +83,7 @@ def create_authority(
     """Create a self-signed CA, valid from five minutes before `now` (timezone-aware, UTC) until `validity` after it."""
     key = generate_key(algorithm)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
-    return Authority(name, _certify(key.public_key(), subject, None, key, (now - BACKDATE, now + validity)), key)
+    return Authority(name, _certify(key.public_key(), subject, None, key, (now - BACKDATE, now + validity)), key_pem(key))
 
 
 def load_authority(name: str, pair: Pair) -> Authority:
@@ -93,8 +96,9 @@ def load_authority(name: str, pair: Pair) -> Authority:
         raise TerminalError(f"reading {what}: tls.crt is not a PEM CA certificate", reason="PKIInvalid") from None
     if not constraints.ca:
         raise TerminalError(f"reading {what}: tls.crt is a certificate, but not a CA", reason="PKIInvalid")
-    private = load_key((keys(pair) or [pair[1]])[-1].encode(), what)
-    own = [each for each in found if spki(accept_public_key(each.public_key(), what)) == spki(private.public_key())]
+    private = (keys(pair) or [pair[1]])[-1].encode()
+    public = spki(public_key_of(private, what))
+    own = [each for each in found if spki(accept_public_key(each.public_key(), what)) == public]
     if not own:
         raise TerminalError(f"reading {what}: tls.key is not the key of tls.crt", reason="PKIInvalid")
     link = own[1].public_bytes(Encoding.PEM).decode() if len(own) > 1 else ""

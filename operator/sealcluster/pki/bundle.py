@@ -16,7 +16,7 @@ from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI
 from sealcluster.pki.authority import Authority, create_authority, load_authority
-from sealcluster.pki.keys import KeyAlgorithm, generate_rsa_key, key_pem, load_key, public_pem
+from sealcluster.pki.keys import KeyAlgorithm, generate_rsa_key, key_pem, public_key_of, public_pem
 
 Pairs = Mapping[str, tuple[str, str]]
 """(certificate or public key, private key) in PEM by name."""
@@ -34,8 +34,8 @@ class ClusterPKI:
     etcd: Authority
     proxy: Authority
     """Signs the front proxy's client certificate, for aggregated API servers."""
-    sa: rsa.RSAPrivateKey = field(repr=False)
-    """Signs service-account tokens. Always RSA, because not every consumer of these tokens supports other keys."""
+    sa: tuple[str, str] = field(repr=False)
+    """Public and private key for service-account tokens, in PEM. Always RSA, because not every consumer of these tokens supports other keys."""
 
     def authority(self, name: str) -> Authority:
         """The CA with this name, as in `LeafSpec.ca`."""
@@ -44,14 +44,15 @@ class ClusterPKI:
     def pairs(self) -> dict[str, tuple[str, str]]:
         """The PEM pairs for storage. Secret."""
         pairs = {a.name: (a.certificate_pem, a.key_pem.decode()) for a in (self.ca, self.etcd, self.proxy)}
-        pairs["sa"] = (public_pem(self.sa.public_key()).decode(), key_pem(self.sa).decode())
+        pairs["sa"] = self.sa
         return pairs
 
 
 def create_pki(now: datetime, validity: timedelta, algorithm: KeyAlgorithm = KeyAlgorithm.RSA_2048) -> ClusterPKI:
     """Create the CAs and the service-account key (about half a second of CPU). Only for clusters that are not initialized yet."""
     ca, etcd, proxy = (create_authority(name, common_name, validity, now, algorithm) for name, common_name in _COMMON_NAMES.items())
-    return ClusterPKI(ca, etcd, proxy, generate_rsa_key())
+    sa = generate_rsa_key()
+    return ClusterPKI(ca, etcd, proxy, (public_pem(sa.public_key()).decode(), key_pem(sa).decode()))
 
 
 def add_successors(pki: PKI, now: datetime, validity: timedelta) -> PKI:
@@ -78,7 +79,7 @@ def load_pki(pairs: Pairs) -> ClusterPKI:
             remedy="restore it from a backup or from /etc/kubernetes/pki of a control-plane host; a running cluster never gets a new CA unasked",
         )
     ca, etcd, proxy = (load_authority(name, pairs[name]) for name in _COMMON_NAMES)
-    sa = load_key(pairs["sa"][1].encode(), "the service accounts ('sa')")
-    if not isinstance(sa, rsa.RSAPrivateKey):
+    sa = public_key_of(pairs["sa"][1].encode(), "the service accounts ('sa')")
+    if not isinstance(sa, rsa.RSAPublicKey):
         raise TerminalError("reading the key of the service accounts ('sa'): it is not RSA", reason="PKIInvalid")
-    return ClusterPKI(ca, etcd, proxy, sa)
+    return ClusterPKI(ca, etcd, proxy, (public_pem(sa).decode(), pairs["sa"][1]))

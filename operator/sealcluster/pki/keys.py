@@ -70,8 +70,17 @@ def spki(key: PublicKey) -> bytes:
 
 def load_key(pem: bytes, what: str) -> PrivateKey:
     """Parse an unencrypted PEM private key. `what` names it in errors, which never quote the input."""
+    return _parse(pem, what, validate=True)
+
+
+def public_key_of(pem: bytes, what: str) -> PublicKey:
+    """The public half of a PEM private key. It saves the 50 ms in which OpenSSL validates the private half, which is safe because that is not used."""
+    return _parse(pem, what, validate=False).public_key()
+
+
+def _parse(pem: bytes, what: str, *, validate: bool) -> PrivateKey:
     try:
-        key = load_pem_private_key(pem, password=None)
+        key = load_pem_private_key(pem, password=None, unsafe_skip_rsa_key_validation=not validate)
     except (ValueError, TypeError, UnsupportedAlgorithm):
         raise TerminalError(f"reading the private key of {what}: not an unencrypted PEM private key", reason="PKIInvalid") from None
     if not isinstance(key, rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey):

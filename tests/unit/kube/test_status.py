@@ -81,7 +81,7 @@ async def test_minor_changes_wait_and_only_the_newest_is_written(writer: StatusW
     assert client.applied == [status("a"), status("d")]
 
 
-@pytest.mark.parametrize("urgent", [status(ready="True"), status(done=1), status(generation=2)])
+@pytest.mark.parametrize("urgent", [status(ready="True"), status(done=1), status(generation=2), {**status(), "lastHandledRetryAt": "now"}])
 async def test_urgent_changes_are_written_at_once(writer: StatusWriter, client: FakeClient, urgent: dict[str, Any]) -> None:
     writer.offer(status())
     await settle()

@@ -46,7 +46,7 @@ def test_the_three_cas_have_kubeadms_names_and_separate_keys(pki):
     assert names == ["CN=kubernetes", "CN=etcd-ca", "CN=front-proxy-ca"]
     assert len({discovery_hash(a.certificate_pem) for a in authorities}) == 3
     assert len({a.certificate.serial_number for a in authorities}) == 3
-    assert pki.sa.key_size == 2048
+    assert load_key(pki.sa[1].encode(), "sa").key_size == 2048
 
 
 def test_a_stored_pki_can_be_loaded(pki):

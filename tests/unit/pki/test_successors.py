@@ -15,6 +15,7 @@ from sealcluster.phases.certificates import authority_files
 from sealcluster.pki.adapter import Certificates
 from sealcluster.pki.authority import Authority, create_authority, discovery_hash, load_authority
 from sealcluster.pki.bundle import add_successors, create_pki
+from sealcluster.pki.keys import key_pem
 from sealcluster.pki.leaf_certificates import LeafSpec
 from sealcluster.pki.signing import create_client
 from sealcluster.render.kubeconfig import admin_kubeconfig
@@ -93,7 +94,7 @@ def test_an_authority_that_forbids_others_below_it_says_so():
     builder = builder.public_key(key.public_key()).not_valid_before(NOW).not_valid_after(NOW + YEARS)
     strict = builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True).sign(key, x509.base.hashes.SHA256())
     with pytest.raises(TerminalError, match="forbids CAs below it"):
-        Authority("ca", strict, key).successor(YEARS, NOW)
+        Authority("ca", strict, key_pem(key)).successor(YEARS, NOW)
 
 
 def test_the_published_kubeconfig_is_written_twice(former, both):
