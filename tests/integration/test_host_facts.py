@@ -135,8 +135,10 @@ async def test_the_resolvers_behind_systemd_resolved_are_found(m1):
 
 
 async def test_units(m1):
-    (m1.box.units / "state-kubelet.service").write_text("active")
-    (m1.box.units / "state-registry.service").write_text("failed")
+    for folder, unit, state in (("/etc", "kubelet", "active"), ("/usr/lib", "registry", "failed")):
+        m1.file(f"{folder}/systemd/system").mkdir(parents=True)
+        m1.file(f"{folder}/systemd/system/{unit}.service").touch()
+        (m1.box.units / f"state-{unit}.service").write_text(state)
     facts = await m1.port().facts(FactsQuery(units=("kubelet", "containerd", "registry")))
     assert facts.units == {"kubelet": "active", "registry": "failed"}
 

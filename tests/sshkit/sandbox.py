@@ -77,6 +77,11 @@ stop | restart | kill)
 	kill -KILL $(below "$(cat "$units/$unit")")
 	;;
 is-active)
+	if [ -e "$units/state-$2" ]; then
+		shift
+		for unit; do echo "$(cat "$units/state-$unit")"; done
+		exit
+	fi
 	unit=${2%.service}
 	if [ -e "$units/$unit" ] && kill -0 "$(cat "$units/$unit")" 2>/dev/null; then echo active; exit 0; fi
 	echo inactive
@@ -84,19 +89,6 @@ is-active)
 	;;
 reboot) echo reboot >>"$units/reboots" ;;
 --version) echo "systemd 252 (252.38-1~deb12u1)" ;;
-show)
-	for word in "$@"; do
-		case $word in
-		*.service)
-			if [ -e "$units/state-$word" ]; then
-				printf 'Id=%s\\nLoadState=loaded\\nActiveState=%s\\n\\n' "$word" "$(cat "$units/state-$word")"
-			else
-				printf 'Id=%s\\nLoadState=not-found\\nActiveState=inactive\\n\\n' "$word"
-			fi
-			;;
-		esac
-	done
-	;;
 esac
 """
 

@@ -38,7 +38,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "R": layout.prefix,
         "N": nonce,
         "UNITS": " ".join(unit if "." in unit else f"{unit}.service" for unit in query.units),
-        "FILES": query.files,
+        "FILES": [path.removeprefix("/") for path in query.files],
         "PROBE": [*(f"{address} {port}" for address, port in query.probe), *(" ".join(map(str, balancer)) for balancer in query.balancers)],
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": TOOLS,

@@ -104,7 +104,7 @@ class JobRunner:
         while True:
             before = self._connection.commands
             try:
-                answer = await self._follow(attempt, archive, report)
+                answer = await self._follow(attempt, archive, report, progress=progress is not None)
             except TransientError as error:
                 now = time.monotonic()
                 started = deadline is not None or self._connection.commands > before
@@ -131,9 +131,9 @@ class JobRunner:
         wrapper = assemble(shared, "env", "base", "journal", "wrapper")
         return steps.inputs.put("run", script).put("wrapper", wrapper).tar()
 
-    async def _follow(self, attempt: JobAttempt, archive: bytes, report: Progress) -> dict[str, bytes]:
+    async def _follow(self, attempt: JobAttempt, archive: bytes, report: Progress, *, progress: bool) -> dict[str, bytes]:
         mark = nonce()
-        values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll)}
+        values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll), "progress": progress}
         prefix = f"={mark} progress "
 
         def on_line(line: str) -> bool:

@@ -108,12 +108,7 @@ def holders(lines: list[str]) -> dict[int, str]:
 
 
 def units(content: str, asked: tuple[str, ...]) -> dict[str, str]:
-    """Parse ``systemctl show`` blocks: ActiveState by the unit names in `asked`."""
-    found: dict[str, str] = {}
-    for block in content.split("\n\n"):
-        values = dict(line.partition("=")[::2] for line in block.splitlines())
-        if values.get("LoadState") not in (None, "not-found"):
-            name = values.get("Id", "")
-            short = name.removesuffix(".service")
-            found[short if short in asked else name] = values.get("ActiveState", "")
-    return found
+    """Parse a line of unit names, then ``systemctl is-active`` for them: ActiveState by the unit names in `asked`."""
+    names, _, states = content.partition("\n")
+    found = zip(names.split(), states.split(), strict=False)  # systemd may not answer
+    return {name if name in asked else name.removesuffix(".service"): state for name, state in found}

@@ -331,3 +331,10 @@ async def test_without_an_owner_for_its_data_etcd_runs_all_the_same(m1, accounts
     m1.box.tool("useradd", "#!/bin/sh\nexit 1\n")
     result = await done(m1, HARDENED[0])
     assert "the owner of the data directory of etcd stays unchanged" in result.log
+
+
+@pytest.mark.parametrize("own", [b"", b"\nskipPhases:\n- addon/kube-proxy\n"])
+async def test_no_flag_replaces_the_phases_that_the_user_skips(m1, kubeadm, own):
+    await done(m1, KubeadmInit(CONFIG + own))
+    await done(m1, KubeadmJoin(CONFIG + own, "control-plane"))
+    assert kubeadm.read_text().count("--skip-phases=") == (0 if own else 2)

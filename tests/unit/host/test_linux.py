@@ -63,9 +63,5 @@ def test_ports_are_hexadecimal():
 
 
 def test_units_are_named_as_requested():
-    content = (
-        "Id=kubelet.service\nLoadState=loaded\nActiveState=active\n\n"
-        "Id=registry.service\nLoadState=not-found\nActiveState=inactive\n\n"
-        "Id=x.mount\nLoadState=loaded\nActiveState=failed"
-    )
+    content = "kubelet.service x.mount\nactive\nfailed"
     assert linux.units(content, ("kubelet", "registry", "x.mount")) == {"kubelet": "active", "x.mount": "failed"}

@@ -48,7 +48,7 @@ GOOD = {
     "managed": "3" * 64 + "  /etc/x",
     "digests": "3" * 64 + "  etc/x",
     "hosts": "# BEGIN sealcluster\n10.0.0.1 a\n# END sealcluster",
-    "units": "Id=kubelet.service\nLoadState=loaded\nActiveState=active",
+    "units": "kubelet.service\nactive",
     "manifests": "etcd.yaml",
     "certificate apiserver": "-----BEGIN CERTIFICATE-----",
     "kubeconfig admin.conf": "LS0tLS0=",

@@ -30,3 +30,11 @@ latest_entries() {
 	awk '$1 == "j1" && NF == 8 && $8 == "." { last[$4] = NR; line[NR] = $0 }
 		END { for (s in last) keep[last[s]] = 1; for (i = 1; i <= NR; i++) if (i in keep) print line[i] }' "$S/journal"
 }
+
+# unit_exists <name with suffix>: is there a unit file?
+unit_exists() {
+	for units in etc/systemd/system run/systemd/system run/systemd/generator usr/local/lib/systemd/system usr/lib/systemd/system lib/systemd/system; do
+		[ -e "$R/$units/$1" ] && return 0
+	done
+	return 1
+}

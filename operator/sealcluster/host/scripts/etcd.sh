@@ -1,10 +1,13 @@
 # Queries the etcd member of this host. With curl it uses etcd's JSON gateway: that costs a tenth of running etcdctl in the container, and
 # hosts are observed often. Without curl it runs etcdctl in the container, through crictl or ctr.
+
+# ask_etcd: prints the member's status, then the section etcd-members. Both use one connection.
 ask_etcd() {
 	pki=$R/etc/kubernetes/pki/etcd
 	[ -r "$pki/server.key" ] && command -v curl >/dev/null 2>&1 || return 1
-	curl -q -s -f --noproxy '*' --connect-timeout 2 --max-time 5 --cacert "$pki/ca.crt" --cert "$pki/server.crt" --key "$pki/server.key" \
-		-d "$2" "https://127.0.0.1:2379/v3/$1" 2>/dev/null
+	set -- -s -f --noproxy '*' --connect-timeout 2 --max-time 5 --cacert "$pki/ca.crt" --cert "$pki/server.crt" --key "$pki/server.key"
+	curl -q --fail-early "$@" -d '{}' -w "\\n=$N etcd-members\\n" https://127.0.0.1:2379/v3/maintenance/status \
+		--next "$@" -d '{"linearizable":true}' https://127.0.0.1:2379/v3/cluster/member/list 2>/dev/null
 }
 
 # running_container <name>: the id of this container of the control plane; empty if it does not run. Fails if the container runtime does not

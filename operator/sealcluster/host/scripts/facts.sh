@@ -1,25 +1,29 @@
-# Gathers facts about the host; changes nothing. Variables: UNITS FILES PROBE PORTS TOOLS MODULES (words or lines), WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT (1 or empty).
+# Gathers facts about the host; changes nothing. Variables: UNITS FILES (relative to /) PROBE PORTS TOOLS MODULES (words or lines), WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT (1 or empty).
 section date
 date +%s.%N
 
+# show <title> <file of one line>. Hosts are observed after every action, so this script starts as few processes as it can.
 show() {
+	line=''
+	[ -r "$2" ] && IFS= read -r line <"$2"
 	section "$1"
-	[ -r "$2" ] && cat "$2"
+	printf '%s\n' "$line"
 }
 
 show machine-id "$R/etc/machine-id"
 show hostname "$R/proc/sys/kernel/hostname"
 show boot-id "$R/proc/sys/kernel/random/boot_id"
+boot=$line
 section arch
 uname -m
 section cpus
 nproc 2>/dev/null || grep -c '^processor' "$R/proc/cpuinfo"
 section memory
-awk '$1 == "MemTotal:" { print $2 }' "$R/proc/meminfo"
+read -r _ kib _ <"$R/proc/meminfo" && printf '%s\n' "$kib"
 [ -e "$R/sys/fs/cgroup/cgroup.controllers" ] && section cgroup2
 if [ -d "$R/run/systemd/system" ]; then
 	section systemd
-	systemctl --version 2>/dev/null | head -n 1
+	systemctl --version 2>/dev/null
 fi
 if [ -e "$R/proc/net/ip_vs" ] || modprobe -n -q ip_vs 2>/dev/null; then section ipvs; fi
 section disks
@@ -37,8 +41,8 @@ section resolv
 cat "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf" 2>/dev/null
 # Only our block of /etc/hosts: the file may have any size. A block without an end marker is invalid, and its size is limited too.
 section hosts
-awk '$0 == "# BEGIN sealcluster" { ours = 1 } ours { print } ours && $0 == "# END sealcluster" { exit }' "$R/etc/hosts" 2>/dev/null |
-	head -c 1048576
+awk '$0 == "# BEGIN sealcluster" { ours = 1 } !ours { next } (size += length($0) + 1) > 1048576 { exit } { print }
+	$0 == "# END sealcluster" { exit }' "$R/etc/hosts" 2>/dev/null
 section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
@@ -47,12 +51,11 @@ section pod-images
 (cd "$R/etc/kubernetes/manifests" && grep -H -m 1 '^ *image: ' ./*.yaml) 2>/dev/null
 
 section static-pods
-(cd "${R:-/}" && for dir in etc/kubernetes/manifests var/lib/sealcluster/manifests var/lib/sealcluster/manifests/healthy; do
-	[ ! -d "$dir" ] || sha256sum "$dir"/*.yaml 2>/dev/null
-done)
+[ -d "$S/manifests" ] &&
+	(cd "${R:-/}" && sha256sum etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml) 2>/dev/null
 
 section kubelet-server
-sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
+[ -e "$R/etc/kubernetes/kubelet.conf" ] && sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
 
 section previous-versions
 for f in "$S"/manifests/v*/etcd.yaml; do
@@ -86,22 +89,28 @@ for d in "$S"/jobs/*/; do
 done 2>/dev/null
 section parts
 # Parts from an earlier boot are not listed: they must be verified first (store.sh).
-if [ -r "$S/store/.boot" ] && [ "$(cat "$S/store/.boot")" = "$(cat "$R/proc/sys/kernel/random/boot_id")" ]; then
+if [ -r "$S/store/.boot" ] && read -r line <"$S/store/.boot" && [ "$line" = "$boot" ]; then
 	for f in "$S"/store/*; do
 		[ -f "$f" ] && printf '%s\n' "${f##*/}"
 	done
 fi
-show managed "$S/managed"
+section managed
+[ -r "$S/managed" ] && cat "$S/managed"
 section digests
 {
-	[ -r "$S/managed" ] && cut -c 67- "$S/managed"
+	[ -r "$S/managed" ] && cut -c 68- "$S/managed"
 	[ -n "$FILES" ] && printf '%s\n' "$FILES"
-} | (cd "${R:-/}" && cut -c 2- | tr '\n' '\000' | xargs -0 -r sha256sum 2>/dev/null)
+} | (cd "${R:-/}" && tr '\n' '\000' | xargs -0 -r sha256sum 2>/dev/null)
 
-if [ -n "$UNITS" ] && [ -d "$R/run/systemd/system" ]; then
+# `systemctl show` would also tell which units exist, but systemd then sends all their properties, which takes three times as long.
+set --
+for unit in $UNITS; do
+	unit_exists "$unit" && set -- "$@" "$unit"
+done
+if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
 	section units
-	# shellcheck disable=SC2086 # unit names are words
-	systemctl show -p Id -p LoadState -p ActiveState $UNITS 2>/dev/null
+	printf '%s\n' "$*"
+	systemctl is-active "$@" 2>/dev/null
 fi
 
 if [ -n "$PROBE" ]; then
@@ -144,32 +153,41 @@ if [ -n "$WANT_REBOOT" ]; then
 fi
 
 if [ -n "$WANT_CERTS" ]; then
-	for f in "$R"/etc/kubernetes/pki/*.crt "$R"/etc/kubernetes/pki/etcd/*.crt; do
+	set --
+	for f in "$R"/etc/kubernetes/pki/*.crt "$R"/etc/kubernetes/pki/etcd/*.crt "$R"/etc/kubernetes/*.conf; do
 		case $f in
-		*/ca.crt | */front-proxy-ca.crt | *'*'*) continue ;;
+		*/ca.crt | */front-proxy-ca.crt) ;;
+		*) [ -f "$f" ] && set -- "$@" "$f" ;;
 		esac
-		name=${f#"$R"/etc/kubernetes/pki/}
-		show "certificate ${name%.crt}" "$f"
 	done
-	for f in "$R"/etc/kubernetes/*.conf; do
-		[ -f "$f" ] || continue
-		section "kubeconfig ${f##*/}"
-		awk '$1 == "client-certificate-data:" { print $2 }' "$f"
-	done
+	[ $# -eq 0 ] || awk -v mark="$N" '
+		FNR == 1 {
+			name = FILENAME
+			sub(/.*\/etc\/kubernetes\/(pki\/)?/, "", name)
+			kind = sub(/\.crt$/, "", name) ? "certificate" : "kubeconfig"
+			printf "\n=%s %s %s\n", mark, kind, name
+		}
+		kind == "certificate" { print; next }
+		$1 == "client-certificate-data:" { print $2 }' "$@"
 fi
 
 if [ -n "$WANT_ETCD" ]; then
-	if status=$(ask_etcd maintenance/status '{}'); then
+	answers=$(ask_etcd)
+	case "$? $answers" in
+	*' {'*)
 		section etcd-status
-		printf '%s\n' "$status"
-		section etcd-members
-		ask_etcd cluster/member/list '{"linearizable":true}'
-	elif container=$(running_container etcd) && [ -n "$container" ]; then
-		section etcd-status
-		etcdctl_in "$container" endpoint status -w json 2>/dev/null
-		section etcd-members
-		etcdctl_in "$container" member list -w json 2>/dev/null
-	fi
+		printf '%s\n' "$answers"
+		;;
+	'7 '*) ;; # nothing listens there, so etcdctl would fail too
+	*)
+		if container=$(running_container etcd) && [ -n "$container" ]; then
+			section etcd-status
+			etcdctl_in "$container" endpoint status -w json 2>/dev/null
+			section etcd-members
+			etcdctl_in "$container" member list -w json 2>/dev/null
+		fi
+		;;
+	esac
 fi
 
 if [ -n "$WANT_PREFLIGHT" ]; then
@@ -187,7 +205,8 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		esac
 		modprobe -n -q "$module" 2>/dev/null || printf '%s\n' "$module"
 	done
-	show routes "$R/proc/net/route"
+	section routes
+	cat "$R/proc/net/route" 2>/dev/null
 	section leftovers
 	for f in "$R"/etc/kubernetes/*.conf "$R"/etc/kubernetes/manifests/* "$R/var/lib/kubelet/config.yaml" "$R/var/lib/etcd/member" \
 		"$R"/etc/cni/net.d/*.conf* "$R/etc/rancher" "$R/var/lib/rancher" "$R/var/lib/k0s" "$R/var/run/docker.sock" \

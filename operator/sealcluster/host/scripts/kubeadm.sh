@@ -25,6 +25,12 @@ remove_kubeconfig() {
 	rm -f "$S/kubeconfig"
 }
 
+# skipping <phase>: prints the flag that skips kubeadm's phase for kubeconfigs. They are complete by now, yet it would make a new key for each one, which
+# takes a second. The flag would replace a list in the user's configuration.
+skipping() {
+	grep -q '^skipPhases:' in/config || printf '%s\n' "--skip-phases=$1"
+}
+
 # Copies the static pod manifests that kubeadm wrote, so that deleted ones can be restored.
 keep_manifests() {
 	mkdir -p "$S/manifests" && chmod 700 "$S/manifests" || return 1

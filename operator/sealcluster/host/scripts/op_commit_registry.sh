@@ -14,7 +14,7 @@ place_temporary() {
 	[ -f "$1/$2" ] || fail "placing blob $2: it is neither in the store nor in the tree" 66
 	mkdir -p "$dir" || fail "placing blob $2: making $dir failed"
 	# A file left by an interrupted attempt may be a hard link to the file in the store.
-	rm -f "$dir/data.new"
+	[ ! -e "$dir/data.new" ] || rm -f "$dir/data.new"
 	ln "$1/$2" "$dir/data.new" 2>/dev/null || cp "$1/$2" "$dir/data.new" && chmod 644 "$dir/data.new" || {
 		rm -f "$dir/data.new"
 		fail "placing blob $2: copying failed"
@@ -43,7 +43,5 @@ done
 tar -x -o -p -C "$tree" -f in/links.tar || fail "writing the links of $tree: tar failed"
 flush_disk
 # Remove blobs that were sent only for the tree; parts stay in the store.
-for blob in $blobs; do
-	rm -f "$S/store/$blob"
-done
+[ -z "$blobs" ] || printf '%s\n' "$blobs" | (cd "$S/store" && xargs rm -f)
 forget_parts && forget_versions && remove_unused_blobs || printf 'removing what no host needs any more failed: %s\n' "$(disk_usage "$tree")" >&2

@@ -8,8 +8,9 @@ manifests=$R/etc/kubernetes/manifests
 mkdir -p "$manifests" && chmod 700 "$manifests" || fail "initializing: making $manifests failed"
 ignored=SystemVerification
 [ -z "$snapshot" ] || rebuild_etcd
+skip=$(skipping kubeconfig)
 kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
-	--ignore-preflight-errors="$ignored" || exit
+	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 [ -z "$snapshot" ] || rm -f "$S/store/$snapshot"
 keep_manifests || fail "initializing: copying the static pod manifests failed"
 admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"

@@ -14,17 +14,18 @@ rotated_kubelet_conf() {
 }
 
 put_all "$R" || fail "joining: writing the files of the static pods failed"
-ignored=SystemVerification
+ignored=SystemVerification skip=''
 if [ "$role" = worker ]; then
 	record_managed
 	# kubeadm before v1.23 refuses a worker that has any static pod. This one is our load balancer.
 	ignored=$ignored,DirAvailable--etc-kubernetes-manifests
 else
 	ignored=$ignored,FileAvailable--etc-kubernetes-kubelet.conf
+	skip=$(skipping control-plane-prepare/kubeconfig)
 	rotated_kubelet_conf || fail "joining: writing kubelet's certificate failed: the disk may be full"
 fi
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
-kubeadm join --config in/config --ignore-preflight-errors="$ignored" || exit
+kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 if [ "$role" = control-plane ]; then
 	keep_manifests || fail "joining: copying the static pod manifests failed"
 	admin_kubeconfig || fail "joining: writing /root/.kube/config failed"

@@ -7,7 +7,7 @@ if ! take_lock; then
 	exit 75
 fi
 check_owner
-mkdir -p "$S/store" || exit 73
+[ -d "$S/store" ] || mkdir -p "$S/store" || exit 73
 release_lock
 verify_store || exit 73
 part=$S/store/$digest.part
@@ -24,7 +24,8 @@ if [ -f "$S/store/$digest" ]; then
 	printf 'have\n'
 	exit 0
 fi
-have=$(stat -c %s "$part")
+have=0
+[ ! -s "$part" ] || have=$(stat -c %s "$part")
 if [ "$have" -gt "$size" ]; then
 	: >"$part"
 	have=0

@@ -1,5 +1,5 @@
 # Starts a job or finds it, then waits for its end. Standard input: a tar of the job's files.
-# Variables: cluster fence step digest attempt flush job seconds wait keep final owned.
+# Variables: cluster fence step digest attempt flush job seconds wait keep final owned progress.
 d=$S/jobs/$job
 staged=''
 
@@ -78,10 +78,11 @@ launch() {
 # Removes the inputs of interrupted jobs and of incomplete uploads, because they contain secrets. Keeps the directories of the last $keep
 # ended jobs for troubleshooting.
 remove_old_jobs() {
-	find "$S/jobs" -maxdepth 1 -name '.stage.*' -mmin +60 -exec rm -rf {} +
+	set -- "$S"/jobs/.stage.*
+	[ ! -e "$1" ] || find "$S/jobs" -maxdepth 1 -name '.stage.*' -mmin +60 -exec rm -rf {} +
 	for old in "$S"/jobs/*/in; do
 		old=${old%/in}
-		if [ -d "$old/in" ] && ! job_lives "$old"; then rm -rf "$old/in"; fi
+		if [ "$old" != "$d" ] && [ -d "$old/in" ] && ! job_lives "$old"; then rm -rf "$old/in"; fi
 	done
 	set -- "$S"/jobs/*/rc
 	[ $# -gt "$keep" ] || return 0
@@ -155,29 +156,32 @@ last_line() {
 # Waits for the job's end. Its process begins within moments and then holds the lock in its directory until the result is there, so this needs
 # no polling: every process that we start costs the host more than it seems.
 follow() {
-	polls=0 reported=
-	until=$(($(uptime_seconds) + wait))
+	polls=0 reported='' pause=$wait
+	[ -z "$progress" ] || pause=1
+	read_uptime
+	until=$((up + wait))
 	while ! [ -e "$d/began" ] && ! [ -s "$d/rc" ] && [ "$polls" -lt 50 ]; do
 		polls=$((polls + 1))
 		sleep 0.01
 	done
 	while ! [ -s "$d/rc" ]; do
-		if flock -w 1 "$d/lock" true && ! [ -s "$d/rc" ]; then
+		if flock -w "$pause" "$d/lock" true && ! [ -s "$d/rc" ]; then
 			if ! job_lives "$d" && ! [ -s "$d/rc" ]; then answer interrupted; fi
 			sleep 0.2
 		fi
-		line=$(last_line)
+		line=${progress:+$(last_line)}
 		if [ "$line" != "$reported" ]; then
 			reported=$line
 			section "progress $line"
 		fi
-		if [ "$(uptime_seconds)" -ge "$until" ]; then answer running; fi
+		read_uptime
+		if [ "$up" -ge "$until" ] && ! [ -s "$d/rc" ]; then answer running; fi
 	done
 }
 
-uptime_seconds() {
+read_uptime() {
 	read -r up _ </proc/uptime
-	printf '%s\n' "${up%.*}"
+	up=${up%.*}
 }
 
 # last <bytes> <file>...: the end of these files together, after a mark if something was cut off.
@@ -199,20 +203,20 @@ report() {
 	fi
 	section "rc $rc $took"
 	section log
-	last 65536 "$d/log" "$d/log.tail"
+	if [ -s "$d/log" ] || [ -s "$d/log.tail" ]; then last 65536 "$d/log" "$d/log.tail"; fi
 	if [ -s "$d/unit.log" ]; then
 		section unit
 		last 8192 "$d/unit.log"
 	fi
 	section out
-	head -c 4194304 "$d/out" 2>/dev/null
+	[ ! -s "$d/out" ] || head -c 4194304 "$d/out"
 	if [ "$rc" = 0 ] && [ -n "$final" ] && ! [ -e "$S/owner" ]; then rm -rf "$S"; fi
 	section end
 }
 
 check_owner
 check_claimed
-output=$(mkdir -p "$S" "$S/jobs" "$S/store" 2>&1) || answer refused "$output"
+[ -d "$S/jobs" ] && [ -d "$S/store" ] || output=$(mkdir -p "$S" "$S/jobs" "$S/store" 2>&1) || answer refused "$output"
 start_or_find
 follow
 report

@@ -2,7 +2,7 @@
 # earlier boot must be verified before use.
 # The store must exist: its creator makes it under the host's lock. Creating it here could leave files on a host that was just released.
 verify_store() {
-	boot=$(cat "$R/proc/sys/kernel/random/boot_id") && [ -n "$boot" ] || return 1
+	read -r boot <"$R/proc/sys/kernel/random/boot_id" && [ -n "$boot" ] || return 1
 	store_verified "$boot" && return 0
 	(
 		flock -w 120 6 || exit 1

@@ -77,7 +77,7 @@ ticks
 took=$((up - begin))
 result="$rc $((took / 100)).$((took / 10 % 10))$((took % 10))"
 put_result() {
-	printf '%s\n' "$result" >rc.tmp && [ "$(cat rc.tmp)" = "$result" ]
+	printf '%s\n' "$result" >rc.tmp && read -r written <rc.tmp && [ "$written" = "$result" ]
 }
 if ! put_result 2>/dev/null; then
 	rm -f "$S/reserve"
