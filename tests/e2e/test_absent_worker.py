@@ -1,4 +1,6 @@
-"""A worker that is down from the start holds up nobody, is named, and joins by itself when it comes back."""
+"""A worker that is slow, or down from the start, holds up nobody and joins by itself when it can."""
+
+import time
 
 import pytest
 
@@ -50,3 +52,34 @@ def test_a_worker_that_is_down_from_the_start_joins_by_itself_when_it_comes_back
     assert cluster.ready_nodes() == {"m1", "m2", "m3"}
     assert here.get()["status"]["nodes"]["workers"] == "2/2"
     assert here.host("m3")["state"] == "Ready"
+
+
+def seconds_until_hello_answers(here, name, first, worker, *others):
+    """From `kubectl apply` until the first two hosts are Ready, and the worker gets an answer through the Service."""
+    began = time.monotonic()
+    here.apply(here.site.document([first], [worker, *others], name))
+    here.told("the applications", lambda: here.condition("GuestsApplied", name).get("status") == "True", 300, name)
+    cluster = here.cluster(name)
+    address = cluster.get("service", "hello")["spec"]["clusterIP"]
+    wait_for("an answer", lambda: here.site.lab.machines[worker].exec(f"curl -s -m 1 http://{address}/", check=False).stdout, 120)
+    wait_for("both nodes to be Ready", lambda: cluster.ready_nodes() == {first, worker}, 60)
+    return time.monotonic() - began
+
+
+@pytest.mark.alone
+def test_a_worker_behind_a_slow_link_delays_nobody(managed, fault):
+    here = managed(6)
+    lab = here.site.lab
+    here.apply(here.site.document(["m6"], name="warm-up"))  # only the first cluster waits for the operator's pull
+    here.ready("warm-up")
+    here.delete("warm-up")
+    without = seconds_until_hello_answers(here, "without", "m4", "m5")
+    here.delete("without")
+    fault.throttle(lab, lab.machines["m3"], "16mbit")  # three minutes for its files
+    beside = seconds_until_hello_answers(here, "ha", "m1", "m2", "m3")
+    result = f"hello answered after {beside:.1f} s beside a slow worker, and after {without:.1f} s without it"
+    print(result)  # noqa: T201 - pytest shows it
+    assert beside <= 1.2 * without + 15, result  # kubelet alone may take 13 seconds longer in one creation than in the next
+    fault.unthrottle(lab, lab.machines["m3"])
+    here.ready()
+    assert here.cluster().ready_nodes() == {"m1", "m2", "m3"}

@@ -88,7 +88,7 @@ def test_five_new_workers_get_files_and_container_images_from_one_another(site, 
     assert Cluster(here.kubeconfig()).ready_nodes() == {"m1", *workers}
     served = sent_by_the_registry(first)
     print(f"the registry sent {served / 1e6:.1f} MB to five workers")  # noqa: T201 - pytest shows it
-    assert 0 < served < 60e6, "manifests, pause and CoreDNS; kube-proxy alone would be more than twice as much"
+    assert 0 < served < 60e6, "manifests, pause and CoreDNS, but not five times kube-proxy"
     for name in workers:
         assert b"gc.root=sealcluster" not in here.lab.machines[name].exec("ctr -n k8s.io content ls").stdout
         assert not here.lab.machines[name].exec("ls /var/lib/sealcluster/store").stdout

@@ -69,7 +69,7 @@ def joined_when_hello_ran(before, hosts, slow):
     return found
 
 
-@pytest.mark.parametrize("hosts", [("m1", "w1", "w2"), ("m1", "m2", "m3"), ("m1", "m2", "w1", "m3")])
+@pytest.mark.parametrize("hosts", [("m1", "w1", "w2"), ("m1", "m2", "m3"), ("m1", "w1", "m2")])
 def test_applications_do_not_wait_for_a_slow_machine(hosts):
     assert joined_when_hello_ran((), hosts, slow=hosts[-1:]) == set(hosts[:-1])
 

@@ -118,7 +118,7 @@ class ApplicationImages(Phase):
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
             return f"Kubernetes {view.destination}"
         if not image.is_network or not _services_work(view, view.leader):
-            joining = _without_slow(view, _joining(view))
+            joining = _needed(view, _joining(view))
             if joining:
                 return KUBE_PROXY if image.is_network else f"{joining[0].name} to join"
         registry = view.registry
@@ -215,17 +215,18 @@ def _joining(view: ClusterView) -> list[HostView]:
     return [h for h in waiting if ours(view, h) or h.name not in unfit]
 
 
-def _without_slow(view: ClusterView, joining: list[HostView]) -> list[HostView]:
-    """Leaves out the hosts that still download once half of the new workers have joined, or half of the new hosts if there are no workers.
+def _needed(view: ClusterView, joining: list[HostView]) -> list[HostView]:
+    """The joining hosts that applications wait for: all, until half of the new workers have joined; then only workers that have their downloads.
 
-    New are those that had not joined when the joining ones were claimed: an application that comes with new hosts may be meant for them.
+    Without workers, all hosts count as such. New are those that had not joined when the joining ones were claimed: an application that
+    comes with new hosts may be meant for them.
     """
     claimed = min((_seconds_since(view, h, CLAIMED) for h in joining), default=math.inf)
     if claimed == math.inf:
         return joining
     faster = sum(_seconds_since(view, h, JOINED) <= claimed for h in view.workers or view.desired)
-    slower = sum(not (h.is_control_plane and view.workers) for h in joining)
-    return [h for h in joining if pulled_or_failed(view, h)] if faster >= max(1, slower) else joining
+    slower = [h for h in joining if not (h.is_control_plane and view.workers)]
+    return [h for h in slower if pulled_or_failed(view, h)] if faster >= max(1, len(slower)) else joining
 
 
 def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:

@@ -85,8 +85,10 @@ def registry_address(view: ClusterView, host: HostView, registry: HostView) -> s
 def api_address(view: ClusterView, host: HostView) -> str:
     """Address of `spec.endpoint.domain` on this host; empty while no control-plane host is known."""
     if host.is_control_plane:
-        if view.joined(host) or not view.initialized:
+        if view.joined(host):
             return host.node_ip
+        if not view.initialized:
+            return (view.init_host or host).node_ip
         return view.leader.node_ip if view.leader else _previous(host, str(view.spec.endpoint.domain))
     kind = balancer(view, host)
     if kind in (LVSCARE, HAPROXY):

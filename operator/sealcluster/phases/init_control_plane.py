@@ -24,6 +24,7 @@ from sealcluster.phases.bootstrap import bootstrapped
 from sealcluster.phases.certificates import certificates_ready
 from sealcluster.phases.encryption import encryption_files
 from sealcluster.phases.host_removal import ours, running_job
+from sealcluster.phases.hosts_file import hosts_file_written
 from sealcluster.phases.kubeadm_inputs import AUDIT_POLICY, cluster_inputs, node_inputs
 from sealcluster.phases.pull_container_images import pulled_or_failed
 from sealcluster.render.kubeadm.defaults import AUDIT_POLICY_PATH, DEFAULT_AUDIT_POLICY
@@ -105,6 +106,8 @@ class InitControlPlane(Phase):
             return "its certificates"
         if not bootstrapped(view, host):
             return "its bootstrap"
+        if not hosts_file_written(view, host):
+            return "its entries in /etc/hosts"
         return "" if pulled_or_failed(view, host) else "its container images"
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.core.images import ImageInfo
-from sealcluster.phases.application_images import KUBE_PROXY, NETWORK, ApplicationImages
+from sealcluster.core.images import NETWORK, ImageInfo
+from sealcluster.phases.application_images import KUBE_PROXY, ApplicationImages
 from unit.core.views import host, running_view
 
 REGISTRY = "the registry to hold the images"

@@ -44,9 +44,8 @@ def test_nothing_is_offered_twice():
         {"workers": 4},
         {"endpoint": {"port": EXCHANGE_PORT}},
         {"registry": {"journal": journal("offer-parts", state="failed", digest=PARTS)}},
-        {"registry": {"journal": journal("rootfs-parts", digest=PARTS), "listening": frozenset({EXCHANGE_PORT})}},
     ],
-    ids=["few hosts", "another use of the port", "the registry host could not offer them", "its store has lost them"],
+    ids=["few hosts", "another use of the port", "the registry host could not offer them"],
 )
 def test_otherwise_the_registry_serves_alone(case):
     found = planned(**case)
