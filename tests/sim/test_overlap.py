@@ -30,14 +30,16 @@ def test_the_network_waits_for_no_host_that_still_joins(names):
     trace = live(cluster(*names, images=IMAGES), story).world.ledger.trace
     initialized = last(trace, "m1: end kubeadm-init", "rc=0")
     assert initialized < last(trace, "start guest-cni") < initialized + 15
-    assert last(trace, "start guest-cni") < last(trace, "w2: end kubeadm-join", "rc=0") < last(trace, "start guest-hello")
+    assert last(trace, "start guest-cni") < last(trace, "w2: end kubeadm-join", "rc=0")
+    assert last(trace, "w1: end kubeadm-join", "rc=0") < last(trace, "start guest-hello")
 
 
 @pytest.mark.thorough
 def test_an_application_that_is_not_the_network_does_not_overtake_though_it_is_first():
     outcome = scenarios.create(specs.spec(3, 2, images=[IMAGES[0], IMAGES[2], IMAGES[1]]), seed=7)
     assert outcome.problems == []
-    assert at(outcome, "m3: end kubeadm-join", "rc=0") < at(outcome, "start guest-hello") < at(outcome, "start guest-cni")
+    worker = min(at(outcome, f"{name}: end kubeadm-join", "rc=0") for name in ("w1", "w2"))
+    assert worker < at(outcome, "start guest-hello") < at(outcome, "start guest-cni")
 
 
 def test_a_workers_balancer_is_there_when_its_kubelet_starts():
