@@ -75,7 +75,18 @@ def load_key(pem: bytes, what: str) -> PrivateKey:
 
 def public_key_of(pem: bytes, what: str) -> PublicKey:
     """The public half of a PEM private key. It saves the 50 ms in which OpenSSL validates the private half, which is safe because that is not used."""
-    return _parse(pem, what, validate=False).public_key()
+    key = _parse(pem, what, validate=False)
+    if isinstance(key, rsa.RSAPrivateKey) and not _consistent(key.private_numbers()):  # hosts must not get a damaged key
+        raise TerminalError(f"reading the private key of {what}: it is damaged", reason="PKIInvalid", remedy="restore it from a backup")
+    return key.public_key()
+
+
+def _consistent(key: rsa.RSAPrivateNumbers) -> bool:
+    """True if the numbers of the key fit one another. OpenSSL also tests the primes, which takes the time."""
+    if min(key.p, key.q) < 3 or key.p * key.q != key.public_numbers.n or key.iqmp * key.q % key.p != 1:
+        return False
+    exponents = ((key.p - 1, key.dmp1), (key.q - 1, key.dmq1))
+    return all(key.d % order == part and key.public_numbers.e * part % order == 1 for order, part in exponents)
 
 
 def _parse(pem: bytes, what: str, *, validate: bool) -> PrivateKey:

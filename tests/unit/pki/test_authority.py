@@ -12,7 +12,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.phases.certificates import authority_files
 from sealcluster.pki.authority import create_authority, discovery_hash, load_authority
 from sealcluster.pki.bundle import ClusterPKI, create_pki, load_pki
-from sealcluster.pki.keys import KeyAlgorithm, accept_public_key, load_key
+from sealcluster.pki.keys import KeyAlgorithm, accept_public_key, generate_rsa_key, key_pem, load_key, public_key_of
 
 NOW = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)
 CENTURY = timedelta(days=36500)
@@ -148,3 +148,11 @@ def test_a_broken_key_is_refused_without_quoting_it():
 def test_weak_keys_are_refused(key, complaint):
     with pytest.raises(TerminalError, match=complaint):
         accept_public_key(key().public_key(), "a request")
+
+
+def test_a_damaged_private_half_is_refused_before_anything_is_signed():
+    lines = key_pem(generate_rsa_key()).splitlines()
+    for number in range(7, len(lines) - 2):  # the lines after the public numbers
+        damaged = [*lines[:number], lines[number].swapcase(), *lines[number + 1 :]]
+        with pytest.raises(TerminalError, match="reading the private key of sa"):
+            public_key_of(b"\n".join(damaged), "sa")
