@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from labkit.machines import Machines
+from labkit.product import wait_for
 from sealab import floor
 from sealab.machines import MachineSpec
 from sealab.paths import CACHE
@@ -28,9 +29,13 @@ def test_a_shell_script_makes_three_masters_and_two_workers(machines: Machines) 
         if any(condition["type"] == "Ready" and condition["status"] == "True" for condition in node["status"]["conditions"])
     }
     assert ready == {*masters, *workers}
+    lab.machines["m1"].exec(f"{kubectl} rollout status deployment/hello --timeout=100s", timeout=120)
     pods = json.loads(lab.machines["m1"].exec(f"{kubectl} get pods -l app=hello -o json").stdout)["items"]
-    assert {pod["spec"]["nodeName"] for pod in pods} == set(workers)
-    assert list(measured.stages)[-1] == "service"
+    assert {pod["spec"]["nodeName"] for pod in pods} <= set(workers)
+    ask = f"{kubectl} exec deployment/hello -- /hello get http://hello.default.svc.cluster.local/"
+    wait_for("an answer through the Service", lambda: lab.machines["m1"].exec(ask, check=False).returncode == 0, 60)
+    for pod in pods:  # from another node
+        lab.machines["m3"].exec(f"curl -sf -m 10 http://{pod['status']['podIP']}:8080/")
     assert all(received > 100_000_000 for received in measured.received_bytes.values())
     RECORD.parent.mkdir(parents=True, exist_ok=True)
     RECORD.write_text(json.dumps(measured.as_json()))

@@ -13,7 +13,7 @@ first=${masters[0]}
 hosts=("${masters[@]}" "${workers[@]}")
 rootfs=/var/lib/sealos/data/floor/rootfs
 logs=$(mktemp -d)
-trap 'rm -rf "$logs"' EXIT
+trap 'disconnect; rm -rf "$logs"' EXIT
 version=${VERSION:?}
 environment='export SEALAB=1 criData=/var/lib/containerd registryData=/var/lib/registry registryConfig=/etc/registry'
 environment+=' registryDomain=sealos.hub registryPort=5000 registryUsername=admin registryPassword=passw0rd '
@@ -22,7 +22,16 @@ started=$(date +%s.%N)
 stages=()
 
 # shellcheck disable=SC2086 # SSH_OPTIONS is a list of words
-on() { ssh ${SSH_OPTIONS:-} -o BatchMode=yes -c aes128-gcm@openssh.com "root@$1" "${@:2}"; }
+on() {
+  ssh ${SSH_OPTIONS:-} -o BatchMode=yes -c aes128-gcm@openssh.com -o ControlMaster=auto -o ControlPersist=120 -S "$logs/ssh-$1" "root@$1" "${@:2}"
+}
+
+disconnect() {
+  local host
+  for host in "${hosts[@]}"; do
+    [ ! -S "$logs/ssh-$host" ] || ssh -q -S "$logs/ssh-$host" -O exit "$host"
+  done
+}
 
 kubectl() { on "$first" "kubectl --kubeconfig /etc/kubernetes/admin.conf$(printf ' %q' "$@")"; }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Baseline for benchmarks: creates a cluster from bare machines with a plain shell script over OpenSSH, without SealCluster.
-# Arguments: see common.sh.
+# It overlaps its steps as the operator does, and ends where the operator reports Ready. Arguments: see common.sh.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/common.sh"
@@ -21,7 +21,8 @@ registry() {
 }
 
 prepare() {
-  on "$1" "echo '$first sealos.hub apiserver.cluster.local' >>/etc/hosts"
+  # kubelet watches the directory only if it exists at its start. Otherwise it finds static pods up to 20 seconds later.
+  on "$1" "echo '$first sealos.hub apiserver.cluster.local' >>/etc/hosts && mkdir -p /etc/kubernetes/manifests"
   on "$1" "$environment; cd $rootfs/scripts && bash check.sh \$registryData"
 }
 
@@ -34,6 +35,14 @@ join_master() {
 
 join_worker() { on "$1" "$join"; }
 
+pull() { on "$1" "kubeadm config images pull --kubernetes-version $version"; }
+
+workers_and_application() {
+  every "${workers[@]}" -- join_worker
+  if [ ${#workers[@]} -eq 0 ]; then kubectl taint nodes --all node-role.kubernetes.io/control-plane- >/dev/null; fi
+  kubectl apply -f /root/hello/manifests/hello.yaml >/dev/null
+}
+
 all_ready() {
   kubectl wait --for=condition=Ready nodes --all --timeout=60s &&
   [ "$(kubectl get nodes -o 'jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}' | grep -o True | wc -l)" = ${#hosts[@]} ]
@@ -41,6 +50,7 @@ all_ready() {
 
 before=()
 for host in "${hosts[@]}"; do before+=("$(received "$host")"); done
+disconnect # connecting counts
 started=$(date +%s.%N)
 every "${hosts[@]}" -- push
 push_applications
@@ -49,6 +59,8 @@ every "${hosts[@]}" -- prepare
 registry >"$logs/registry" 2>&1 || { cat "$logs/registry" >&2 && false; }
 every "${hosts[@]}" -- init
 stage bootstrap
+every "${masters[@]:1}" -- pull &
+pulling=$!
 certificate_key=$(head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n')
 sed "s/@ADDRESS@/$first/; s/@VERSION@/$version/" "$here/kubeadm.yaml" | on "$first" "cat >/root/kubeadm.yaml"
 on "$first" "kubeadm init --config /root/kubeadm.yaml --skip-token-print --ignore-preflight-errors SystemVerification" >"$logs/init" 2>&1 ||
@@ -59,31 +71,18 @@ on "$first" "kubeadm init phase upload-certs --upload-certs --certificate-key $c
 found=$(kubectl -n kube-public get configmap cluster-info -o jsonpath='{.data.kubeconfig}')
 token=$(on "$first" kubeadm token create 2>/dev/null)
 join="echo '$found' >/root/cluster-info && kubeadm join --discovery-file /root/cluster-info --tls-bootstrap-token $token --ignore-preflight-errors SystemVerification"
+kubectl apply -f /root/lab-cni/manifests/lab-cni.yaml >/dev/null
+wait "$pulling"
+workers_and_application &
+joining=$!
 for host in "${masters[@]:1}"; do every "$host" -- join_master; done
 stage masters
-if [ ${#workers[@]} -gt 0 ]; then every "${workers[@]}" -- join_worker; fi
+wait "$joining"
 stage workers
-kubectl apply -f /root/lab-cni/manifests/lab-cni.yaml >/dev/null
 until_true 120 all_ready
 stage ready
-until_true 120 kubectl -n kube-system rollout status deployment/coredns --timeout=5s
+until_true 120 kubectl -n kube-system wait --for=condition=Available deployment/coredns --timeout=60s
 stage coredns
-if [ ${#workers[@]} -eq 0 ]; then kubectl taint nodes --all node-role.kubernetes.io/control-plane- >/dev/null; fi
-kubectl apply -f /root/hello/manifests/hello.yaml >/dev/null
-until_true 120 kubectl rollout status deployment/hello --timeout=5s
-stage hello
-pods=$(kubectl get pods -l app=hello -o 'jsonpath={range .items[*]}{.metadata.name} {.spec.nodeName}{"\n"}{end}')
-asking=$(head -n 1 <<<"$pods" | cut -d' ' -f1)
-asking_node=$(head -n 1 <<<"$pods" | cut -d' ' -f2)
-# The Service balances requests, so this repeats them until a pod of another node answers (or of this one without others).
-across() {
-  local answer
-  answer=$(kubectl exec "$asking" -- /hello get http://hello.default.svc.cluster.local/)
-  echo "$answer"
-  [ "${#workers[@]}" -lt 2 ] || [ "${answer##* }" != "$asking_node" ]
-}
-until_true 30 across
-stage service
 bytes=()
 for index in "${!hosts[@]}"; do
   bytes+=("\"${hosts[$index]}\": $(($(received "${hosts[$index]}") - before[index]))")

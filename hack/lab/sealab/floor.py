@@ -29,7 +29,7 @@ class Floor:
     """Measurements of one run."""
 
     seconds: float
-    """From the first pushed byte to a hello pod's answer across nodes."""
+    """From the first connection until all Nodes are Ready, CoreDNS is available and the application is applied."""
     stages: dict[str, float]
     """Seconds of each stage, in order."""
     received_bytes: dict[str, int]
