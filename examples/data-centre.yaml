@@ -11,6 +11,7 @@ spec:
     ref: registry.example/sealos/kubernetes@sha256:3b1f5e0a6c4d8f7a9b2c1d0e4f5a6b7c8d9e0f1a2b3c4d5e6f708192a3b4c5d6
   - name: calico
     ref: registry.example/sealos/calico:v3.30.1
+    podNetwork: true
     env: {NAMESPACE: tigera-operator}
   - name: monitoring
     ref: registry.example/team/monitoring:2.4

@@ -6,7 +6,8 @@ import pytest
 
 from sim.lives import cluster, live
 from simulator import clock, scenarios, specs
-from simulator.model.images import HELLO
+from simulator.model.catalog import application
+from simulator.model.images import CNI, HELLO, ROOTFS
 from simulator.simulation import Simulation
 
 
@@ -80,3 +81,19 @@ def test_applications_wait_for_half_of_the_workers():
 
 def test_an_application_that_comes_with_a_new_worker_waits_for_it():
     assert "w3" in joined_when_hello_ran(("m1", "w1", "w2"), ("m1", "w1", "w2", "w3"), slow=("w3",))
+
+
+@pytest.mark.parametrize(
+    ("label", "declared", "early"), [("", True, True), ("true", None, True), ("true", False, False), ("", None, False)]
+)
+def test_the_pod_network_and_its_tools_do_not_wait_for_the_only_worker(label, declared, early):
+    images = [{"name": "kubernetes", "ref": ROOTFS}, {"name": "helm", "ref": HELLO}, {"name": "cni", "ref": CNI, "podNetwork": declared}]
+
+    async def story(life):
+        life.sim.images.add(application(CNI, "cni", labels={"sealcluster.io/network": label}))
+        life.machine("w1").slow = 20.0
+        view = (await life.until(lambda r: "cni" in r.view.state.guests)).view
+        assert view.joined(view.hosts["w1"]) is not early
+        await life.settled()
+
+    live(cluster("m1", "w1", images=images), story)

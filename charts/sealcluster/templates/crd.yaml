@@ -79,6 +79,11 @@ spec:
                       type: array
                       description: 'Commands that replace the CMD of the image. Default: the CMD of the image. An empty list
                         runs nothing.'
+                    podNetwork:
+                      type: boolean
+                      description: 'True for the application that installs the pod network. It and the applications before
+                        it run as soon as the first control-plane host works, without waiting for workers. Default: the image''s
+                        label sealcluster.io/network.'
                     intermediateRefs:
                       description: 'Images of the minor versions in between, for an upgrade over several minor versions of
                         Kubernetes. Default: the newest patch of each in the same repository. Archives have no repository,

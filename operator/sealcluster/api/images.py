@@ -39,6 +39,10 @@ class ClusterImage(ApiModel):
     args: Annotated[tuple[Annotated[str, StringConstraints(min_length=1, max_length=8192)], ...], Field(max_length=64)] | None = None
     """Commands that replace the CMD of the image. Default: the CMD of the image. An empty list runs nothing."""
 
+    pod_network: bool | None = None
+    """True for the application that installs the pod network. It and the applications before it run as soon as the first control-plane
+    host works, without waiting for workers. Default: the image's label sealcluster.io/network."""
+
     intermediate_refs: Annotated[tuple[ImageRef, ...], Field(max_length=16)] = ()
     """Images of the minor versions in between, for an upgrade over several minor versions of Kubernetes. Default: the newest patch of
     each in the same repository. Archives have no repository, so their images must be listed here."""

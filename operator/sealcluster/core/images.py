@@ -96,11 +96,6 @@ class ImageInfo:
     """Config documents of the image's own ``config.yml``."""
     registry: RegistryTree = field(default_factory=RegistryTree)
 
-    @property
-    def is_network(self) -> bool:
-        """True if the image says that it is the pod network. Nodes become Ready with it, and it works for hosts that join later."""
-        return self.labels.get(NETWORK) == "true"
-
 
 def image_set(images: Sequence[ImageInfo]) -> tuple[ImageInfo, ...]:
     """Rootfs and patch images, in order: together they make up a host's root file system."""

@@ -9,7 +9,7 @@ from functools import cached_property
 from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, NodeFacts
-from sealcluster.core.images import VERSION, ImageInfo, RegistryTree
+from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.plan import Action, Failure, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import InventoryEntry, StateRecord
@@ -380,6 +380,11 @@ class ClusterView:
     def any_images(self) -> tuple[ImageInfo, ...]:
         """The images of some architecture, for what is the same in all: names, versions, commands."""
         return next(iter(self.images.values()), ())
+
+    def is_pod_network(self, image: ImageInfo) -> bool:
+        """True if the spec says so, else if the image does. Nodes become Ready with it, and it works for hosts that join later."""
+        declared = next((i.pod_network for i in self.spec.images if i.name == image.name), None)
+        return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
 
     @cached_property
     def rootfs(self) -> ImageInfo | None:

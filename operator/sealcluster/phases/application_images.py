@@ -117,10 +117,11 @@ class ApplicationImages(Phase):
             return f"{view.updates.outdated_control_plane} to be updated"
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
             return f"Kubernetes {view.destination}"
-        if not image.is_network or not _services_work(view, view.leader):
+        early = _needed_for_network(view, image)
+        if not early or not _services_work(view, view.leader):
             joining = _needed(view, _joining(view))
             if joining:
-                return KUBE_PROXY if image.is_network else f"{joining[0].name} to join"
+                return KUBE_PROXY if early else f"{joining[0].name} to join"
         registry = view.registry
         if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
             return "the registry to hold the images"
@@ -196,6 +197,11 @@ def _digests(view: ClusterView, image: ImageInfo) -> set[str]:
     record = view.state.images.get(image.name)
     recorded = record.digests.values() if record is not None and record.ref == image.ref else ()
     return {application_digest(view, replace(image, digest=known)) for known in (image.digest, *recorded)}
+
+
+def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
+    """True for the pod network, and for what comes before it in the list, such as Helm."""
+    return any(map(view.is_pod_network, view.any_images[view.any_images.index(image) :]))
 
 
 def _services_work(view: ClusterView, leader: HostView) -> bool:

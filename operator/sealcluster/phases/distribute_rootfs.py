@@ -179,7 +179,7 @@ def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
         names.add(balancer_image(view, worker).partition("@")[0].split("/")[-1].partition(":")[0])
     images = view.desired_images(host)
     found = [layer for i in image_set(images) for name, layer in i.registry.layers() if name.split("/")[-1] in names]
-    found += [layer for i in images if i.is_network for _, layer in i.registry.layers()]
+    found += [layer for i in images if view.is_pod_network(i) for _, layer in i.registry.layers()]
     return tuple(dict.fromkeys(found))
 
 

@@ -44,7 +44,8 @@ class PullContainerImages(Phase):
         op = _pull(view, host)
         if host.facts is not None and EXCHANGE_JOB in host.facts.journal and not view.joined(host):
             registry = f"{view.spec.registry.domain}:{view.spec.registry.port}"
-            network = (f"{registry}/{name}:{tag}" for i in view.images_for(host) if i.is_network for name, tag in i.registry.tags())
+            images = filter(view.is_pod_network, view.images_for(host))
+            network = (f"{registry}/{name}:{tag}" for image in images for name, tag in image.registry.tags())
             op = replace(op, layers=common_layers(view, host), optional=tuple(network))
         await context.executor.run(host.name, Job(PULL_JOB, _digest(view, host), op, timeout=1200), reason="ContainerImagePullFailed")
 
