@@ -33,8 +33,9 @@ latest_entries() {
 
 # unit_exists <name with suffix>: is there a unit file?
 unit_exists() {
-	for units in etc/systemd/system run/systemd/system run/systemd/generator usr/local/lib/systemd/system usr/lib/systemd/system lib/systemd/system; do
-		[ -e "$R/$units/$1" ] && return 0
+	for unit_file in "$R"/etc/systemd/system*/"$1" "$R"/run/systemd/system*/"$1" "$R"/run/systemd/generator*/"$1" "$R/run/systemd/transient/$1" \
+		"$R/usr/local/lib/systemd/system/$1" "$R/usr/lib/systemd/system/$1" "$R/lib/systemd/system/$1"; do
+		[ -e "$unit_file" ] && return 0
 	done
 	return 1
 }
