@@ -118,7 +118,13 @@ def test_the_command_line_upgrades_a_small_cluster_and_changes_its_settings(site
 
     here.apply(here.document(["m1"], ["m2"], images=images(OLD), kubeadm=patched))
     cluster = Cluster(here.kubeconfig())
-    done = here.apply(here.document(["m1"], ["m2"], images=images(NEW), kubeadm=patched), timeout=900)
+    newer = here.document(["m1"], ["m2"], images=images(NEW), kubeadm=patched)
+    here.lab.machines["m2"].exec("mv /etc/others /etc/aside")
+    refused = here.apply(newer, check=False)
+    assert "m2 cannot be updated: /etc/others" in refused.stdout + refused.stderr
+    assert kubelets(cluster) == {"m1": (OLD, True), "m2": (OLD, True)}
+    here.lab.machines["m2"].exec("mv /etc/aside /etc/others")
+    done = here.apply(newer, timeout=900)
     assert_patched()
     assert "upgrade Kubernetes" in done.stdout + done.stderr
     assert kubelets(cluster) == {"m1": (NEW, True), "m2": (NEW, True)}

@@ -77,6 +77,12 @@ async def test_the_system_tells_whether_it_needs_a_reboot(m1, file, answer, requ
     assert not (await port.facts(FactsQuery())).reboot_required
 
 
+async def test_missing_directories_are_named(m1):
+    m1.file("/etc/my patches").mkdir()
+    facts = await m1.port().facts(FactsQuery(directories=("/etc/my patches", "/etc/*", "/etc/machine-id")))
+    assert facts.directories_missing == {"/etc/*", "/etc/machine-id"}
+
+
 @pytest.mark.parametrize(("locks", "blocked"), [("sleep:shutdown", True), ("handle-power-key:sleep", False), ("", False)])
 async def test_a_program_can_block_the_shutdown(m1, locks, blocked):
     m1.box.tool("loginctl", f"#!/bin/sh\necho BlockInhibited={locks}\n")

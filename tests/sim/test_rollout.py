@@ -400,6 +400,24 @@ def test_one_edit_upgrades_and_replaces_the_only_control_plane_host():
     live(cluster("m1", "w1", images=images()), story)
 
 
+def test_no_host_is_drained_while_one_lacks_its_kubeadm_patches():
+    kubeadm = {"join": {"patches": {"directory": "/etc/patches"}}}
+
+    async def story(life):
+        push(life, "v1.35.2")
+        await life.settled()
+        watch = Watch(life)
+        life.sim.wish(cluster("m1", "w1", images=images("v1.35.2"), kubeadm=kubeadm))
+        await asyncio.sleep(10 * MINUTE)
+        assert [p.host for p in life.last.problems if "/etc/patches" in p.message] == ["w1"], "m1 has never joined"
+        assert watch.order == []
+        life.machine("w1").files.write("/etc/patches/kubeletconfiguration.yaml", b"maxPods: 77")
+        await life.until(lambda r: r.ready)
+        assert watch.order == ["m1", "w1"]
+
+    live(cluster("m1", "w1", images=images(), kubeadm=kubeadm), story)
+
+
 def test_an_edited_static_pod_is_never_overwritten():
     async def story(life):
         push(life, "v1.35.2")

@@ -33,3 +33,9 @@ class KubeadmDocuments(ApiModel):
 
     kube_proxy: Document = Field(default={})
     """KubeProxyConfiguration for all hosts. A change restarts kube-proxy on all hosts."""
+
+    @property
+    def patch_directories(self) -> tuple[str, ...]:
+        """Values of patches.directory in init and join."""
+        found = (document.get("patches") for document in (self.init, self.join))
+        return tuple(str(patches["directory"]) for patches in found if isinstance(patches, Mapping) and patches.get("directory"))

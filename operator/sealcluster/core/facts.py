@@ -163,6 +163,8 @@ class HostFacts:
     """True if the operating system asks for a reboot. Only observed on request."""
     shutdown_blocked: bool = False
     """True if a program keeps the host from shutting down, as package managers do while they install. Only observed on request."""
+    directories_missing: frozenset[str] = frozenset()
+    """Those of `FactsQuery.directories` that do not exist."""
     leftovers: tuple[str, ...] = ()
     """Paths that belong to an earlier Kubernetes installation."""
     owner: Owner | None = None

@@ -79,6 +79,8 @@ class FactsQuery:
     units: tuple[str, ...] = ("kubelet", "containerd", "registry", "image-cri-shim", ADDRESS_UNIT)
     files: tuple[str, ...] = ()
     """More files whose SHA-256 is needed. `HostFacts.files` has them with an empty `recorded`."""
+    directories: tuple[str, ...] = ()
+    """Paths for `HostFacts.directories_missing`."""
     etcd: bool = False
     """Ask the etcd member on this host. For control-plane hosts."""
     certificates: bool = False

@@ -287,6 +287,7 @@ class Observer:
         probe = (*self._join_targets(host), *self._joining_targets(host), *self._address_targets(host))
         return FactsQuery(
             files=(*files, *authorities),
+            directories=self.desired.spec.kubeadm.patch_directories,
             etcd=etcd,
             certificates=certificates,
             probe=probe,

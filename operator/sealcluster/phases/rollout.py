@@ -176,6 +176,10 @@ class Rollout(Phase):
                 text = f"{host.name}: kubeadm would overwrite the static pod {name}, which was edited"
                 remedy = f"set what you need in spec.kubeadm.cluster, then run on {host.name}: cp -p {COPIES}/{name} {MANIFESTS}/"
                 yield Problem("DriftFound", text, host.name, self.name, remedy)
+            if directory := _missing_patches(view, host):
+                text = f"{host.name} cannot be updated: {directory} (patches.directory in spec.kubeadm) is missing"
+                remedy = f"restore it on {host.name}, or create it empty to drop the patches"
+                yield Problem("DriftFound", text, host.name, self.name, remedy)
         if host.name not in view.updates.outdated:
             return
         for check in check_cgroups(view, host, host.facts):
@@ -288,6 +292,14 @@ def _seconds_left(view: ClusterView, joined: Sequence[HostView], left: Sequence[
     control_plane = sum(host.is_control_plane for host in left)
     turns = math.ceil((len(left) - control_plane) / max_unavailable(view))
     return control_plane * fmean(took[True] or took[False]) + turns * fmean(took[False] or took[True])
+
+
+def _missing_patches(view: ClusterView, host: HostView) -> str:
+    """The directory of kubeadm's patches, if the host lacks it and the update's own files cannot bring it."""
+    missing = host.facts.directories_missing if host.facts is not None else ()
+    if not missing or (directory := patches(view, host)) not in missing:
+        return ""
+    return "" if host.name in view.updates.outdated and directory.startswith(f"{paths.rootfs(view.name)}/") else directory
 
 
 def _needs_drain(view: ClusterView, host: HostView) -> bool:

@@ -67,6 +67,7 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         nameservers=hardware.nameservers,
         reboot_required=query.reboot and machine.files.exists(REBOOT_REQUIRED),
         shutdown_blocked=query.reboot and machine.installing,
+        directories_missing=frozenset(path for path in query.directories if not machine.files.exists(path)),
         leftovers=machine.leftovers() if query.preflight else (),
         owner=machine.owner,
         fence=machine.fence,

@@ -1,4 +1,4 @@
-# Gathers facts about the host; changes nothing. Variables: UNITS FILES (relative to /) PROBE PORTS TOOLS MODULES (words or lines), WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT (1 or empty).
+# Gathers facts about the host; changes nothing. Variables: UNITS FILES (relative to /) DIRECTORIES PROBE PORTS TOOLS MODULES (words or lines), WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT (1 or empty).
 section date
 date +%s.%N
 
@@ -111,6 +111,13 @@ if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
 	section units
 	printf '%s\n' "$*"
 	systemctl is-active "$@" 2>/dev/null
+fi
+
+if [ -n "$DIRECTORIES" ]; then
+	section directories-missing
+	printf '%s\n' "$DIRECTORIES" | while IFS= read -r directory; do
+		[ -d "$R$directory" ] || printf '%s\n' "$directory"
+	done
 fi
 
 if [ -n "$PROBE" ]; then
