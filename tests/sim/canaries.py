@@ -137,12 +137,12 @@ def listening(outlets: Outlets) -> Iterator[None]:
     logging.getLogger("asyncssh").setLevel(logging.DEBUG)
     run = ModelHost.run
 
-    async def watched(self: ModelHost, job: Job, attempt: int, fence: Fence, progress: Any = None) -> Any:
+    async def watched(self: ModelHost, job: Job, attempt: int, fence: Fence) -> Any:
         outlets.jobs.append((self.target.name, job))
         outlets.add("what is logged of a job", repr(job))
         _command(outlets, JobAttempt(self.target.name, job, attempt, fence))
         try:
-            result = await run(self, job, attempt, fence, progress)
+            result = await run(self, job, attempt, fence)
         except Exception as error:
             outlets.add("exceptions", "".join(traceback.format_exception(error)))
             raise

@@ -144,9 +144,9 @@ class _CountedHost:
     async def facts(self, query: FactsQuery) -> HostFacts:
         return await self._effects.read(lambda: self._inner.facts(query))
 
-    async def run(self, job: Job, attempt: int, fence: Fence, progress: Progress | None = None) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         name = f"{self._name}: run {job.step} #{attempt}"
-        return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence, progress))
+        return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence))
 
     async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
         name = f"{self._name}: send {digest[:8]}"

@@ -134,7 +134,7 @@ class HostPort(Protocol):
         """Observe the host in one round trip, without changing anything."""
         ...
 
-    async def run(self, job: Job, attempt: int, fence: Fence, progress: Progress | None = None) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start this attempt of the job, or attach to it if it is running or has ended, and wait for its end.
 
         The same (step, digest, attempt) never starts twice. An exit code other than 0 is a result, not an error. Raises Fenced if the host has seen

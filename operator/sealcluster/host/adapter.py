@@ -72,9 +72,9 @@ class SshHost:
                 output=output.stderr[-2000:],
             ) from error
 
-    async def run(self, job: Job, attempt: int, fence: Fence, progress: Progress | None = None) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start this attempt of the job, or re-attach to it, and wait until it ends."""
-        return await self._jobs.run(JobAttempt(self._name, job, attempt, fence), progress)
+        return await self._jobs.run(JobAttempt(self._name, job, attempt, fence))
 
     async def command(self, text: str, *, within: float, on_line: Callable[[str], None]) -> int:
         """Run a user's shell command as root and return its exit code. `on_line` gets each line of stdout and stderr as it is printed.

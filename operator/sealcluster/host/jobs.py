@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, KubeadmInit, KubeadmJoin, PullImages, RestartPods, RunScript, StartUnits
-from sealcluster.core.ports import Fence, Progress
+from sealcluster.core.ports import Fence
 from sealcluster.host.operations import REPEATABLE, recipe, secrets_of
 from sealcluster.host.output import owned_by_another_cluster, sections, text, unclaimed
 from sealcluster.host.scripts import Layout, Value, assemble, nonce
@@ -23,8 +23,6 @@ from sealcluster.ssh.redact import Redactor, decode_printable
 WORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:@+-]*")
 """Allowed form of step names, digests and cluster ids: they are single words in the journal."""
 
-PROGRESS = 200
-"""Maximum length of a progress line in characters."""
 CUT = "[…]\n"
 """The scripts start a log with this mark if they cut off its beginning."""
 
@@ -88,23 +86,16 @@ class JobRunner:
     def __init__(self, connection: Connection, layout: Layout, timeouts: JobTimeouts) -> None:
         self._connection, self._layout, self._timeouts = connection, layout, timeouts
 
-    async def run(self, attempt: JobAttempt, progress: Progress | None) -> JobResult:
+    async def run(self, attempt: JobAttempt) -> JobResult:
         """See `core.ports.HostPort.run`."""
         attempt.check()
         archive = self._archive(attempt)
         redact = self._connection.redact.plus(secrets_of(attempt.job.op))
-
-        def report(output: str) -> None:
-            if progress is not None:
-                kind, _, line = output.partition(" ")
-                partial = kind != "line"
-                progress(redact(decode_printable(line.encode()), cut=partial, unfinished=partial)[:PROGRESS])
-
         deadline: float | None = None
         while True:
             before = self._connection.commands
             try:
-                answer = await self._follow(attempt, archive, report, progress=progress is not None)
+                answer = await self._follow(attempt, archive)
             except TransientError as error:
                 now = time.monotonic()
                 started = deadline is not None or self._connection.commands > before
@@ -131,24 +122,15 @@ class JobRunner:
         wrapper = assemble(shared, "env", "base", "journal", "wrapper")
         return steps.inputs.put("run", script).put("wrapper", wrapper).tar()
 
-    async def _follow(self, attempt: JobAttempt, archive: bytes, report: Progress, *, progress: bool) -> dict[str, bytes]:
+    async def _follow(self, attempt: JobAttempt, archive: bytes) -> dict[str, bytes]:
         mark = nonce()
-        values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll), "progress": progress}
-        prefix = f"={mark} progress "
-
-        def on_line(line: str) -> bool:
-            if not line.startswith(prefix):
-                return False
-            report(line.removeprefix(prefix))
-            return True
-
+        values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll)}
         doing = f"running {attempt.job.step}"
         output = await self._connection.execute(
             assemble(values, "base", "journal", "start"),
             archive,
             within=self._timeouts.poll + self._timeouts.slack,
             doing=doing,
-            on_line=on_line,
         )
         found = sections(output.stdout, mark)
         if not found or found[-1][0] != "end":

@@ -11,8 +11,6 @@ from sshkit.jobs import until
 from sshkit.machine import OURS, job
 from sshkit.sandbox import alive, shown
 
-WAIT = "while ! [ -e go ]; do sleep 0.05; done"
-
 
 async def test_a_job_that_takes_too_long_is_ended_with_all_its_children(m1):
     op = m1.shell("sleep 60 & echo $! >child; sleep 60")
@@ -89,25 +87,10 @@ async def test_binary_words_do_no_harm(m1):
     assert result.log.endswith("end")
 
 
-async def test_progress_is_told_line_by_line(m1):
-    heard = m1.box.root / "heard"
-    op = m1.shell(f'for i in 1 2 3; do echo step $i; until grep -q -s "step $i" {heard}; do sleep 0.05; done; done')
-    told = []
-
-    def tell(line):
-        told.append(line)
-        heard.write_text("\n".join(told))
-
-    await m1.port().run(job(op), 1, OURS, tell)
-    assert list(dict.fromkeys(told)) == ["step 1", "step 2", "step 3"]
-
-
-async def test_secrets_are_masked_in_progress_and_result(m1):
-    op = RunScript("/work", m1.shell('echo "password is $registryPassword"; sleep 2; exit 1').text, {"registryPassword": "swordfish"})
-    told = []
-    result = await m1.port().run(job(op), 1, OURS, told.append)
+async def test_secrets_are_masked_in_the_result(m1):
+    op = RunScript("/work", m1.shell('echo "password is $registryPassword"; exit 1').text, {"registryPassword": "swordfish"})
+    result = await m1.port().run(job(op), 1, OURS)
     assert result.log == "password is ***"
-    assert "swordfish" not in "".join(told)
 
 
 async def test_inputs_are_private_while_it_runs_and_gone_afterwards(m1):
@@ -128,29 +111,6 @@ async def test_inputs_are_private_while_it_runs_and_gone_afterwards(m1):
 
 
 SECRET = "correct-horse-battery-staple-0123456789"
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        f'printf "%0170d password=%s\\n" 0 "$registryPassword"; {WAIT}',
-        f'printf "%03000d" 0; printf "%s%02030d\\n" "$registryPassword" 0; {WAIT}',
-        f'printf "password=${{registryPassword%0123456789}}"; {WAIT}; echo 0123456789',
-    ],
-    ids=["a long line", "a line longer than is looked at", "a half-written line"],
-)
-async def test_progress_shows_no_piece_of_a_secret(m1, text):
-    op = RunScript("/work", m1.shell(text).text, {"registryPassword": SECRET})
-    told = []
-
-    def tell(line):
-        told.append(line)
-        m1.file("/work/go").touch()
-
-    await m1.port().run(job(op), 1, OURS, tell)
-    assert told
-    assert all(len(line) <= 200 for line in told)
-    assert not any(SECRET[at : at + 4] in line for line in told for at in range(len(SECRET) - 4))
 
 
 @pytest.mark.parametrize("before", [0, 1048576], ids=["a log", "a log over its limit"])

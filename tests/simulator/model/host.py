@@ -121,7 +121,7 @@ class ModelHost:
             await asyncio.sleep(observe.probing(self.world, machine, query))
             return observe.host_facts(self.world, machine, query, self.clock.now())
 
-    async def run(self, job: Job, attempt: int, fence: Fence, progress: Progress | None = None) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start the job, or attach to it, and wait for its result."""
         machine = await self._connect("start")
         run = self._start(machine, job, attempt, fence)

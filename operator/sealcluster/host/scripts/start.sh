@@ -1,5 +1,5 @@
 # Starts a job or finds it, then waits for its end. Standard input: a tar of the job's files.
-# Variables: cluster fence step digest attempt flush job seconds wait keep final owned progress.
+# Variables: cluster fence step digest attempt flush job seconds wait keep final owned.
 d=$S/jobs/$job
 staged=''
 
@@ -136,28 +136,10 @@ start_or_find() {
 	release_lock
 }
 
-newline='
-'
-# The log's last line: `line <text>` if it is complete, else `part <text>`. The caller knows the secrets that it may contain, masks them, and
-# then shortens the line.
-last_line() {
-	[ -s "$d/log" ] || return
-	seen=$(tail -c 2048 "$d/log" | tr -d '\000-\010\013-\037\177' | tr -s '\n' && echo .)
-	kind=part
-	case $seen in
-	*"$newline"*"$newline.") kind=line ;;
-	esac
-	seen=${seen%.}
-	seen=${seen%"$newline"}
-	seen=${seen##*"$newline"}
-	[ -z "$seen" ] || printf '%s %s\n' "$kind" "$seen"
-}
-
 # Waits for the job's end. Its process begins within moments and then holds the lock in its directory until the result is there, so this needs
 # no polling: every process that we start costs the host more than it seems.
 follow() {
-	polls=0 reported='' pause=$wait
-	[ -z "$progress" ] || pause=1
+	polls=0
 	read_uptime
 	until=$((up + wait))
 	while ! [ -e "$d/began" ] && ! [ -s "$d/rc" ] && [ "$polls" -lt 50 ]; do
@@ -165,14 +147,9 @@ follow() {
 		sleep 0.01
 	done
 	while ! [ -s "$d/rc" ]; do
-		if flock -w "$pause" "$d/lock" true && ! [ -s "$d/rc" ]; then
+		if flock -w "$wait" "$d/lock" true && ! [ -s "$d/rc" ]; then
 			if ! job_lives "$d" && ! [ -s "$d/rc" ]; then answer interrupted; fi
 			sleep 0.2
-		fi
-		line=${progress:+$(last_line)}
-		if [ "$line" != "$reported" ]; then
-			reported=$line
-			section "progress $line"
 		fi
 		read_uptime
 		if [ "$up" -ge "$until" ] && ! [ -s "$d/rc" ]; then answer running; fi
