@@ -79,7 +79,7 @@ async def test_the_system_tells_whether_it_needs_a_reboot(m1, file, answer, requ
 
 async def test_missing_directories_are_named(m1):
     m1.file("/etc/my patches").mkdir()
-    facts = await m1.port().facts(FactsQuery(directories=("/etc/my patches", "/etc/*", "/etc/machine-id")))
+    facts = await m1.port().facts(FactsQuery(directories=("/etc/my patches", "/etc/*", "/etc/machine-id", "/two\nlines")))
     assert facts.directories_missing == {"/etc/*", "/etc/machine-id"}
 
 

@@ -39,7 +39,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "N": nonce,
         "UNITS": " ".join(unit if "." in unit else f"{unit}.service" for unit in query.units),
         "FILES": [path.removeprefix("/") for path in query.files],
-        "DIRECTORIES": query.directories,
+        "DIRECTORIES": [path for path in query.directories if path.isprintable()],  # users write them, and each must be one line
         "PROBE": [*(f"{address} {port}" for address, port in query.probe), *(" ".join(map(str, balancer)) for balancer in query.balancers)],
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": TOOLS,
