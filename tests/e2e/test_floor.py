@@ -29,13 +29,15 @@ def test_a_shell_script_makes_three_masters_and_two_workers(machines: Machines) 
         if any(condition["type"] == "Ready" and condition["status"] == "True" for condition in node["status"]["conditions"])
     }
     assert ready == {*masters, *workers}
+    # The script applies hello before the workers are Ready, so the first of them may have got both pods.
+    lab.machines["m1"].exec(f"{kubectl} delete pods -l app=hello", timeout=120)
     lab.machines["m1"].exec(f"{kubectl} rollout status deployment/hello --timeout=100s", timeout=120)
     pods = json.loads(lab.machines["m1"].exec(f"{kubectl} get pods -l app=hello -o json").stdout)["items"]
-    assert {pod["spec"]["nodeName"] for pod in pods} <= set(workers)
-    ask = f"{kubectl} exec deployment/hello -- /hello get http://hello.default.svc.cluster.local/"
-    wait_for("an answer through the Service", lambda: lab.machines["m1"].exec(ask, check=False).returncode == 0, 60)
-    for pod in pods:  # from another node
-        lab.machines["m3"].exec(f"curl -sf -m 10 http://{pod['status']['podIP']}:8080/")
+    assert {pod["spec"]["nodeName"] for pod in pods} == set(workers)
+    assert list(measured.stages)[-1] == "coredns"
+    ask = f"{kubectl} exec {pods[0]['metadata']['name']} -- /hello get http://hello.default.svc.cluster.local/"
+    other = pods[1]["spec"]["nodeName"].encode()
+    wait_for("the other worker's answer", lambda: lab.machines["m1"].exec(ask, check=False).stdout.split()[-1:] == [other], 30)
     assert all(received > 100_000_000 for received in measured.received_bytes.values())
     RECORD.parent.mkdir(parents=True, exist_ok=True)
     RECORD.write_text(json.dumps(measured.as_json()))
