@@ -35,8 +35,18 @@ def test_the_network_waits_for_no_host_that_still_joins(names):
 
 
 @pytest.mark.thorough
-def test_an_application_that_is_not_the_network_does_not_overtake_though_it_is_first():
+def test_an_application_before_the_network_runs_early_and_keeps_its_place():
+    """The network's commands may need it, as those of Cilium need Helm."""
     outcome = scenarios.create(specs.spec(3, 2, images=[IMAGES[0], IMAGES[2], IMAGES[1]]), seed=7)
+    assert outcome.problems == []
+    worker = min(at(outcome, f"{name}: end kubeadm-join", "rc=0") for name in ("w1", "w2"))
+    assert at(outcome, "start guest-hello") < worker
+    assert at(outcome, "end guest-hello", "rc=0") <= at(outcome, "start guest-cni")
+
+
+@pytest.mark.thorough
+def test_an_application_is_not_taken_for_the_network_because_it_is_first():
+    outcome = scenarios.create(specs.spec(3, 2, images=[IMAGES[0], IMAGES[2], {**IMAGES[1], "podNetwork": False}]), seed=7)
     assert outcome.problems == []
     worker = min(at(outcome, f"{name}: end kubeadm-join", "rc=0") for name in ("w1", "w2"))
     assert worker < at(outcome, "start guest-hello") < at(outcome, "start guest-cni")
