@@ -63,6 +63,8 @@ BAD = [
     ("certificate key", {"kubeadm": {"init": {"certificateKey": "f" * 64}}}, "spec.kubeadm.init.certificateKey", "creates them for each cluster"),
     ("discovery", {"kubeadm": {"join": {"discovery": {"timeout": "5m"}}}}, "spec.kubeadm.join.discovery", "created for each join"),
     ("private key inside", {"kubeadm": {"kubelet": {"x": ["-----BEGIN RSA PRIVATE KEY-----"]}}}, "spec.kubeadm.kubelet.x[0]", "contains a private key"),
+    ("patches as a path", {"kubeadm": {"join": {"patches": "/etc/patches"}}}, "spec.kubeadm.join.patches", "{directory: "),
+    ("patches in a block scalar", {"kubeadm": {"init": {"patches": {"directory": "/etc/patches\n"}}}}, "spec.kubeadm.init.patches.directory", "on one line"),
     ("external etcd", {"kubeadm": {"cluster": {"etcd": {"external": {}}}}}, "spec.kubeadm.cluster.etcd.external", "external etcd is not supported"),
     ("version", {"kubeadm": {"cluster": {"kubernetesVersion": "v1.30.0"}}}, "spec.kubeadm.cluster.kubernetesVersion", "root file system image"),
     ("network elsewhere", {"kubeadm": {"cluster": {"networking": {}}}}, "spec.kubeadm.cluster.networking", "is spec.network"),

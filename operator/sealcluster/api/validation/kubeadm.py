@@ -58,6 +58,7 @@ def kubeadm_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
             if key in document:
                 yield FieldError(f"{path}.{key}", f"{place}: remove it here")
         yield from _etcd_errors(document, path)
+        yield from _patches_errors(document, path)
         yield from _value_errors(document, path)
 
 
@@ -74,6 +75,14 @@ def _etcd_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]
     etcd = document.get("etcd")
     if isinstance(etcd, dict) and "external" in etcd:
         yield FieldError(f"{path}.etcd.external", "external etcd is not supported: remove it, each control-plane host runs an etcd member")
+
+
+def _patches_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]:
+    patches = document.get("patches") or {}
+    if not isinstance(patches, dict):
+        yield FieldError(f"{path}.patches", "must name a directory on the hosts, such as {directory: /etc/kubeadm-patches}")
+    elif not str(patches.get("directory", "")).isprintable():
+        yield FieldError(f"{path}.patches.directory", "contains a line break or another control character: write the path on one line")
 
 
 def _value_errors(value: object, path: str) -> Iterator[FieldError]:
