@@ -83,9 +83,8 @@ class SshHost:
         the command itself keeps running.
         """
 
-        def take(line: str) -> bool:
+        def take(line: str) -> None:
             on_line(self._connection.redact(decode_printable(line.encode())))
-            return True
 
         output = await self._connection.execute(COMMAND, text.encode(), within=within, doing="running a command", on_line=take)
         if output.stdout:

@@ -99,27 +99,25 @@ class Connection:
         *,
         within: float,
         doing: str = "running a script",
-        on_line: Callable[[str], bool] | None = None,
+        on_line: Callable[[str], None] | None = None,
     ) -> Output:
         """Run a script to its end. The script is sent as an argument, so it must not contain secrets; `stdin` may.
 
-        `on_line` gets each output line as it arrives; returning True removes the line from the output. A script that still runs after
+        `on_line` gets each complete line as it arrives, and the output has only the rest. A script that still runs after
         `within` seconds keeps running, and this call raises TransientError.
         """
         async with self.open(script, within=within, doing=doing, size=len(stdin)) as channel:
             sent = self._clock()
             sending = asyncio.ensure_future(_send(channel, stdin))
-            kept = bytearray()
             try:
                 if on_line is not None:
                     while (line := await channel.line()) is not None:
-                        if not on_line(line.decode(errors="backslashreplace")):
-                            kept += line + b"\n"
+                        on_line(line.decode(errors="backslashreplace"))
                 await channel.wait_until_closed()
             finally:
                 sending.cancel()
                 await asyncio.gather(sending, return_exceptions=True)
-        return self._finished(channel, bytes(kept) + channel.output(), sent, doing)
+        return self._finished(channel, channel.output(), sent, doing)
 
     def _finished(self, channel: Channel, stdout: bytes, sent: float, doing: str) -> Output:
         self.require_started(channel, doing)

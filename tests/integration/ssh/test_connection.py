@@ -227,14 +227,9 @@ async def test_big_input_arrives_whole(server, pool):
 
 async def test_lines_are_told_as_they_come(server, pool):
     told = []
-
-    def on_line(line):
-        told.append(line)
-        return line == "one"
-
-    output = await pool.connection(target(server)).execute("echo one; echo two", within=20, on_line=on_line)
+    output = await pool.connection(target(server)).execute("echo one; echo two; printf rest", within=20, on_line=told.append)
     assert told == ["one", "two"]
-    assert output.stdout == b"two\n"
+    assert output.stdout == b"rest"
 
 
 # sudo
