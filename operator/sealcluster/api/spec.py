@@ -120,6 +120,10 @@ class SealClusterSpec(ApiModel):
         """Returns the control-plane hosts, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if host.is_control_plane)
 
+    def image(self, name: str) -> ClusterImage | None:
+        """Returns the entry of `images` with this name, or None."""
+        return next((image for image in self.images if image.name == name), None)
+
     def referenced_objects(self) -> tuple[tuple[str, str], ...]:
         """Returns kind and name of each Secret and ConfigMap that the spec refers to, without duplicates."""
         secrets: list[SecretRef | KeyRef | None] = [*self.pull_secret_refs]

@@ -383,7 +383,8 @@ class ClusterView:
 
     def is_pod_network(self, image: ImageInfo) -> bool:
         """True if the spec says so, else if the image does. Nodes become Ready with it, and it works for hosts that join later."""
-        declared = next((i.pod_network for i in self.spec.images if i.name == image.name), None)
+        entry = self.spec.image(image.name)
+        declared = entry.pod_network if entry else None
         return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
 
     @cached_property

@@ -179,7 +179,7 @@ def commands(view: ClusterView, image: ImageInfo, env: dict[str, str]) -> tuple[
 
 
 def _texts(view: ClusterView, image: ImageInfo) -> tuple[str, ...]:
-    spec = next((i for i in view.spec.images if i.name == image.name), None)
+    spec = view.spec.image(image.name)
     if spec is None or spec.args is None:
         return image.commands
     return (*image.commands[: image.entrypoint], *spec.args)
@@ -187,7 +187,7 @@ def _texts(view: ClusterView, image: ImageInfo) -> tuple[str, ...]:
 
 def application_digest(view: ClusterView, image: ImageInfo) -> str:
     """Identity of an application: its image, its commands and the env that the spec gives it. A change runs the commands again."""
-    spec = next((i for i in view.spec.images if i.name == image.name), None)
+    spec = view.spec.image(image.name)
     env = {**(spec.env if spec else {}), **view.spec.env}
     return digest(image.digest, *_texts(view, image), digest_items(env.items()))
 

@@ -29,7 +29,7 @@ def application_env(view: ClusterView, host: HostView, image: ImageInfo) -> dict
 
 
 def _image_env(view: ClusterView, image: ImageInfo) -> dict[str, str]:
-    spec = next((i for i in view.spec.images if i.name == image.name), None)
+    spec = view.spec.image(image.name)
     return {**image.env, **(spec.env if spec else {})}
 
 
