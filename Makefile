@@ -74,16 +74,13 @@ test-integration: $(STAMP)
 test-e2e-core: $(STAMP)
 	$(BIN)/pytest -q -m core tests/e2e
 
+# Kubernetes is built before the tests that need it: beside other tests, a build would take half the computer.
 E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 tests/e2e
-e2e: $(STAMP) ## every end-to-end scenario on lab machines (hours), in several labs side by side: make e2e LABS=2
-	@$(LAB) images 'kubernetes:*' >/dev/null # beside tests, these builds would take half the computer
-ifeq ($(LABS),1)
-	$(E2E)
-else
-	@failed=0; $(E2E) -m patient & patient=$$!; \
-	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone and not patient' || failed=1; \
-	wait $$patient || failed=1; $(E2E) -m alone || failed=1; exit $$failed
-endif
+e2e: $(STAMP) ## every end-to-end scenario on lab machines (hours), in several labs side by side: make e2e LABS=3
+	@$(LAB) images kubernetes:v1.34.4 >/dev/null
+	@failed=0; $(E2E) -m alone || failed=1; \
+	$(LAB) images 'kubernetes:*' >/dev/null; \
+	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone' || failed=1; exit $$failed
 
 chaos: $(STAMP) ## random faults on real machines while clusters come, change and go: make chaos MINUTES=30 SEED=1
 	CHAOS_MINUTES=$(MINUTES) CHAOS_SEED=$(SEED) $(BIN)/pytest -q -s tests/chaos

@@ -61,7 +61,6 @@ def published(here):
     return yaml.safe_load(base64.b64decode(secret["data"]["value"]))["users"][0]["user"]["client-certificate-data"]
 
 
-@pytest.mark.patient
 def test_certificates_of_minutes_never_run_out(managed):
     here = managed(3)
     machines = here.site.lab.machines
