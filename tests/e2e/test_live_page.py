@@ -78,6 +78,7 @@ async def test_a_change_keeps_what_the_viewer_does() -> None:
         check(page, url)
 
 
+@pytest.mark.alone
 async def test_200_clusters_and_500_hosts_are_drawn_in_under_a_second() -> None:
     many = [cluster(f"c{n}", namespace=f"team-{n % 20}") for n in range(200)]
     async with served(StaticReader(*many, cluster("large", 497))) as url, browser() as page:
