@@ -12,7 +12,7 @@ from typing import Any
 
 from sealcluster.core.ports import Endpoint, FactsQuery
 from sealcluster.engine import budgets, engine
-from sealcluster.phases.load_balancer import balancer_targets
+from sealcluster.rules.load_balancer import balancer_targets
 from simulator import clock, management_plane, specs
 from simulator.model import observe
 from simulator.model.world import ModelWorld

@@ -15,11 +15,11 @@ from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.ops import Claim, CleanHost, File, GenerateCSRs, InstallCertificates, InstallRootfs, PutFiles, RunScript
 from sealcluster.core.ports import CertificatePolicy, Credentials, FactsQuery, Fence, HostKeyPolicy, HostTarget, NodeIdentity
 from sealcluster.host.adapter import SshHosts
-from sealcluster.phases.certificates import authority_files, parse_requests
 from sealcluster.pki.adapter import Certificates
 from sealcluster.render.kubeadm.documents import render_csr
 from sealcluster.render.kubeadm.inputs import NodeInputs
 from sealcluster.render.kubeconfig import admin_kubeconfig
+from sealcluster.rules.certificates import authority_files, parse_requests
 from sshkit.machine import job
 from unit.render.kubeadm_cases import cluster
 

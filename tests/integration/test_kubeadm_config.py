@@ -13,7 +13,6 @@ from integration.kubeadm_control_plane import ControlPlane
 from sealab.gobuild import binary
 from sealcluster.core.ops import DISCOVERY_FILE
 from sealcluster.core.ports import PKI, NodeIdentity
-from sealcluster.phases.certificates import authority_files
 from sealcluster.pki.bundle import create_pki
 from sealcluster.pki.inspection import problems, read_certificate
 from sealcluster.pki.keys import KeyAlgorithm
@@ -22,6 +21,7 @@ from sealcluster.pki.leaf_certificates import ClusterIdentity, LeafSpec, expecte
 from sealcluster.pki.signing import sign
 from sealcluster.render.kubeadm.documents import certificate_names, render_csr, render_discovery, render_init, render_join
 from sealcluster.render.kubeadm.inputs import ClusterInputs, Discovery, KubeadmDocuments, NodeInputs
+from sealcluster.rules.certificates import authority_files
 from unit.render.kubeadm_cases import DISCOVERY, GOLDEN, USER, cluster
 
 NODE = NodeInputs("m1", "10.0.0.11")

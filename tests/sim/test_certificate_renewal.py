@@ -5,7 +5,8 @@ from itertools import pairwise
 
 import pytest
 
-from sealcluster.phases.certificates import API_SERVER_LIFE, CONTROLLERS_JOB, INSTALL_JOB, RESTART_JOB
+from sealcluster.phases.certificates import API_SERVER_LIFE, INSTALL_JOB
+from sealcluster.rules.certificates import CONTROLLERS_JOB, RESTART_JOB
 from sim.lives import cluster, live
 from simulator import clock, invariants, scenarios
 from simulator.model import certificate_texts

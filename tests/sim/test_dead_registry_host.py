@@ -7,7 +7,7 @@ import shlex
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import ConditionType
-from sealcluster.phases.hosts_file import hosts_file_written
+from sealcluster.rules.hosts_file import hosts_file_written
 from sim.lives import cluster, live
 from simulator.specs import upgraded
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sealcluster.phases.clusterfile import clusterfile
 from sealcluster.pki.encryption import encryption_config
+from sealcluster.rules.clusterfile import clusterfile
 from simulator import clock, invariants, scenarios, specs
 from simulator.release_records import restore
 from simulator.simulation import Simulation

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from sealcluster.phases.hosts_file import RESTART
+from sealcluster.rules.hosts_file import RESTART
 from sim.lives import cluster, live
 from simulator import scenarios, specs
 from simulator.model import etc_hosts

@@ -12,7 +12,7 @@ from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION, SealClusterS
 from sealcluster.api.conditions import ConditionType
 from sealcluster.core.images import version_numbers
 from sealcluster.core.updates import FILES, INIT_SCRIPT
-from sealcluster.phases.distribute_registry import REGISTRY_JOB
+from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from simulator import invariants, specs
 from simulator.model.control_plane import api_server_version, kubelet_version
 from simulator.model.images import FAR, NEWER

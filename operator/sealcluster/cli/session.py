@@ -13,7 +13,7 @@ from sealcluster.api.field_errors import FieldError
 from sealcluster.cli.state.readonly import NoImages
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.engine import Desired, Engine, Ports, Report
-from sealcluster.phases.host_removal import ineffective_acknowledgement
+from sealcluster.rules.host_removal import ineffective_acknowledgement
 
 
 def annotated(cluster: SealCluster, annotations: Mapping[str, str]) -> SealCluster:

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import PhasePlan
 from sealcluster.engine import Report
-from sealcluster.phases.drift_repair import drift
-from sealcluster.phases.host_removal import differences, ineffective_acknowledgements
+from sealcluster.rules.drift_repair import drift
+from sealcluster.rules.host_removal import differences, ineffective_acknowledgements
 
 QUIET = 600.0
 """Seconds within which a problem that comes back is not reported again: a host that flaps causes one event."""

@@ -13,8 +13,8 @@ from sealcluster.core.state import ImageRecord, StateRecord
 from sealcluster.core.upgrade_path import minor, minors_between, next_stage
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.reference_watch import ReferenceWatch
-from sealcluster.phases.kubeadm_inputs import cluster_inputs
-from sealcluster.phases.kubernetes_versions import reason_not_to_return
+from sealcluster.rules.kubeadm_inputs import cluster_inputs
+from sealcluster.rules.kubernetes_versions import reason_not_to_return
 
 
 class ImageResolver:

@@ -11,7 +11,7 @@ from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.plan import Action, Problem
 from sealcluster.core.view import INITIALIZED, JOINED, ClusterView, HostView
 from sealcluster.engine.async_utils import monotonic
-from sealcluster.phases.distribute_rootfs import known_rootfs_digest
+from sealcluster.rules.distribute_rootfs import known_rootfs_digest
 
 if TYPE_CHECKING:
     from sealcluster.engine.observer import Observer

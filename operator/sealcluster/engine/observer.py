@@ -29,10 +29,10 @@ from sealcluster.engine.observations import Observation, ObservedFacts, make_vie
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.state_store import StateStore
 from sealcluster.phases.certificate_authorities import unknown_keys
-from sealcluster.phases.kubeadm_inputs import certificate_policy, node_identity
-from sealcluster.phases.load_balancer import balancer_targets
-from sealcluster.phases.preflight import checked_ports, join_ports, member_ports
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.rules.kubeadm_inputs import certificate_policy, node_identity
+from sealcluster.rules.load_balancer import balancer_targets
+from sealcluster.rules.preflight import checked_ports, join_ports, member_ports
 
 log = logging.getLogger("sealcluster.engine")
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import logging
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
-from sealcluster.phases.maintenance import leave_alone
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -62,3 +62,20 @@ def all_plans(phases: Mapping[str, Phase], view: ClusterView, logged: AbstractSe
         plans[name] = PhasePlan(problems=() if problem.message in messages else (problem,), total=1)
         messages.add(problem.message)
     return plans, messages
+
+
+def leave_alone(view: ClusterView, phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
+    """The plans without what other phases would do on hosts in maintenance, and without what they find wrong there."""
+    aside = {host.name for host in view.hosts.values() if host.maintenance}
+    return (
+        {name: plan if phases[name].acts_in_maintenance else _without(plan, aside) for name, plan in plans.items()}
+        if aside
+        else dict(plans)
+    )
+
+
+def _without(plan: PhasePlan, aside: set[str]) -> PhasePlan:
+    actions = tuple(a for a in plan.actions if a.host not in aside or a.housekeeping)
+    problems = tuple(p for p in plan.problems if p.host not in aside or p.cluster)
+    left_out = {a.host for a in plan.actions} - {a.host for a in actions}
+    return replace(plan, actions=actions, problems=problems, total=max(plan.done, plan.total - len(left_out)))

@@ -1,4 +1,7 @@
-"""The pipeline: one file per phase. To add a phase, write its file and add it to PHASES. When an action runs follows from what it waits for."""
+"""The pipeline. To add a phase, write its file and add it to PHASES. When an action runs follows from what it waits for.
+
+No phase imports another. Questions that they share are in `sealcluster.rules`, shared effects in `steps`.
+"""
 
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.phases.backups import StoreBackups
@@ -30,6 +33,7 @@ from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 from sealcluster.phases.rollout import Rollout
 from sealcluster.phases.teardown import Teardown
+from sealcluster.rules import rootfs_files
 
 PHASES: tuple[Phase, ...] = (
     Preflight(),
@@ -66,4 +70,4 @@ PHASES: tuple[Phase, ...] = (
 TEARDOWN: tuple[Phase, ...] = (Teardown(),)
 """The only phases of a cluster that is being deleted with `deletionPolicy: Reset`."""
 
-__all__ = ["PHASES", "TEARDOWN", "Context", "Executor", "Phase"]
+__all__ = ["PHASES", "TEARDOWN", "Context", "Executor", "Phase", "rootfs_files"]

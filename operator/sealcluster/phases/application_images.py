@@ -21,15 +21,15 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import CLAIMED, JOINED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
-from sealcluster.phases.distribute_registry import tree_ready
-from sealcluster.phases.environment import application_env, host_env
-from sealcluster.phases.etcd_restore import before_restore
-from sealcluster.phases.host_removal import ours, running_job
-from sealcluster.phases.join import API_SERVER
-from sealcluster.phases.preflight import CLUSTER, preflight
-from sealcluster.phases.pull_container_images import pulled_or_failed
-from sealcluster.phases.rootfs_files import application_files
 from sealcluster.render.variables import expand
+from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.environment import application_env, host_env
+from sealcluster.rules.etcd_restore import before_restore
+from sealcluster.rules.host_removal import ours
+from sealcluster.rules.names import API_SERVER, running_job
+from sealcluster.rules.preflight import CLUSTER, preflight
+from sealcluster.rules.pull_container_images import pulled_or_failed
+from sealcluster.rules.rootfs_files import application_files
 
 RUN = ActionType("run", "run the commands of {subject}")
 

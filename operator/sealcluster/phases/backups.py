@@ -11,11 +11,12 @@ from dataclasses import replace
 from sealcluster.api import API_VERSION, KIND, duration
 from sealcluster.core.backup_content import object_name
 from sealcluster.core.facts import Backup
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.etcd_snapshots import TAKE, EtcdSnapshots, healthy, why_due
+from sealcluster.rules.etcd_snapshots import TAKE, healthy, why_due
+from sealcluster.rules.names import ETCD_SNAPSHOTS
 
 SAVE = ActionType("save", "store the snapshot of {subject} as a backup")
 DELETE = ActionType("delete", "delete old backups")
@@ -71,7 +72,7 @@ def _source(view: ClusterView) -> HostView | None:
     None while it is about to take another one.
     """
     hosts = [h for h in view.joined_control_plane if h.facts is not None and h.facts.snapshots and not h.leaving]
-    working = [h for h in hosts if healthy(h) and EtcdSnapshots.key(h.name, TAKE) not in view.failures]
+    working = [h for h in hosts if healthy(h) and action_key(ETCD_SNAPSHOTS, h.name, TAKE) not in view.failures]
     if working:
         return working[0] if not why_due(view, working[0]) else None
     return hosts[0] if hosts else None

@@ -15,7 +15,7 @@ from sealcluster.core.ops import Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
 
 class Executor(Protocol):
@@ -159,8 +159,3 @@ def provisioning(plan: PhasePlan, otherwise: str) -> ConditionValue:
     if not plan.actions and plan.done >= plan.total:
         return ConditionValue.true()
     return ConditionValue.false(Reason.PROVISIONING, f"{otherwise} ({plan.done}/{plan.total})")
-
-
-def digest_role(host: HostView) -> str:
-    """The host's role as digests of journalled steps hold it. Never change these words: the steps would run again on existing clusters."""
-    return "master" if host.is_control_plane else "worker"

@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-from sealcluster.core import paths
-from sealcluster.core.ops import Job, RunScript
 from sealcluster.core.plan import Action, ActionType, PhasePlan
-from sealcluster.core.updates import FILES, INIT_SCRIPT
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.claim import reserved_ports
-from sealcluster.phases.distribute_registry import tree_ready
-from sealcluster.phases.distribute_rootfs import registry_serves, rootfs_ready
-from sealcluster.phases.environment import host_env
-from sealcluster.phases.hosts_file import hosts_file_written
+from sealcluster.rules.bootstrap import CHECK, INIT, INIT_CRI, bootstrapped, script_job, script_ran
+from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.distribute_rootfs import registry_serves, rootfs_ready
+from sealcluster.rules.hosts_file import hosts_file_written
 
 RUN = ActionType("run", "run the {subject} script")
-
-CHECK, INIT_CRI, INIT = "check", "init-cri", INIT_SCRIPT
-"""Names of the images' scripts, and of the journal steps that they run as."""
 
 
 class Bootstrap(Phase):
@@ -57,34 +50,9 @@ class Bootstrap(Phase):
         scripts = view.updates.revision(host).scripts
         if CHECK in scripts and not host.done(CHECK, view.updates.revision(host).script(CHECK)):
             return CHECK
-        return INIT_CRI if INIT_CRI in scripts and not _ran(view, host, INIT_CRI) else INIT
+        return INIT_CRI if INIT_CRI in scripts and not script_ran(view, host, INIT_CRI) else INIT
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Run the script."""
         job = script_job(view, view.hosts[action.host], action.subject)
         await context.executor.run(action.host, job, reason="CheckScriptFailed" if action.subject == CHECK else "ScriptFailed")
-
-
-def bootstrapped(view: ClusterView, host: HostView) -> bool:
-    """True if the images' init scripts ran on the host."""
-    return bool(view.images_for(host)) and _ran(view, host, INIT)
-
-
-def _ran(view: ClusterView, host: HostView, script: str) -> bool:
-    """True if the script ran with the files that the host has. They change if the spec is edited before the host has joined."""
-    ran = host.facts is not None and host.done(script, view.updates.revision(host).script(script))
-    return ran and (view.joined(host) or (host.facts is not None and host.facts.after(script, FILES)))
-
-
-def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = False) -> Job:
-    """The job that runs an image's script the way its author expects."""
-    revision = view.updates.revision(host)
-    op = RunScript(
-        f"{paths.rootfs(view.name)}/scripts",
-        revision.scripts.get(name, f"{name}.sh"),
-        host_env(view, host),
-        joined=joined,
-        hardened=joined and view.state.hardened,
-        ports=reserved_ports(view),
-    )
-    return Job(name, revision.script(name), op, timeout=900)

@@ -10,12 +10,12 @@ from sealcluster.core.ops import File
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.certificates import authority_files
-from sealcluster.phases.encryption import missing_keys, restore_keys
-from sealcluster.phases.kubeadm_inputs import certificate_policy
-from sealcluster.phases.load_balancer import digest_of
-from sealcluster.phases.preflight import blockers, preflight
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.rules.certificates import authority_files
+from sealcluster.rules.encryption import missing_keys, restore_keys
+from sealcluster.rules.kubeadm_inputs import certificate_policy
+from sealcluster.rules.names import digest_of
+from sealcluster.rules.preflight import blockers, preflight
 
 CREATE = ActionType("create", "create the certificate authorities")
 CONFIRM = ActionType("confirm", "record that the hosts have the keys from the backup")

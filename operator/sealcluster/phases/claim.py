@@ -12,8 +12,9 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.state import InventoryEntry
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.environment import host_env
-from sealcluster.phases.preflight import excluded, preflight
+from sealcluster.rules.bootstrap import reserved_ports
+from sealcluster.rules.environment import host_env
+from sealcluster.rules.preflight import excluded, preflight
 
 CLAIM = ActionType("claim", "claim")
 UPDATE = ActionType("update", "update its record")
@@ -103,11 +104,6 @@ def _current(view: ClusterView, host: HostView) -> InventoryEntry:
         clean=clean_scripts(view, host),
         clean_env=clean_env(view, host),
     )
-
-
-def reserved_ports(view: ClusterView) -> tuple[str, ...]:
-    """Ports that the cluster needs on its hosts: API server, registry, etcd, kubelet to scheduler (10248-10259), node ports."""
-    return (str(view.spec.endpoint.port), str(view.spec.registry.port), "2379-2381", "10248-10259", "30000-32767")
 
 
 def serves(view: ClusterView, host: HostView) -> bool:

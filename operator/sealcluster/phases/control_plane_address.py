@@ -13,7 +13,7 @@ from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.certificates import certificates_ready
+from sealcluster.rules.certificates import certificates_ready
 
 INSTALL = ActionType("install", "install the service for the control plane's address")
 REMOVE = ActionType("remove", "remove the control plane's address")

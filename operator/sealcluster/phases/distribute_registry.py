@@ -16,17 +16,17 @@ from sealcluster.core.ops import CommitRegistry, Job, PrepareRegistry, RunScript
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
-from sealcluster.phases.distribute_rootfs import PARTS_REPOSITORY, common_layers, parts_digest, parts_present, registry_serves, rootfs_ready
-from sealcluster.phases.environment import REGISTRY_USER, host_env
-from sealcluster.phases.host_removal import PATIENCE, running_job
 from sealcluster.render.htpasswd import htpasswd
+from sealcluster.rules.distribute_registry import PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
+from sealcluster.rules.distribute_rootfs import PARTS_REPOSITORY, common_layers, parts_digest, parts_present, registry_serves, rootfs_ready
+from sealcluster.rules.environment import REGISTRY_USER, host_env
+from sealcluster.rules.host_removal import PATIENCE
+from sealcluster.rules.names import running_job
 
 SEND = ActionType("send", "send images")
 START = ActionType("start", "start the registry")
 OFFER = ActionType("offer", "offer the root file system to other hosts")
 SYNC = ActionType("sync", "fill the registry")
-
-REGISTRY_JOB, PARTS_JOB, TREE_JOB = "registry", "registry-parts", "registry-tree"
 UPLOAD_QUEUE = "upload"
 
 
@@ -136,11 +136,6 @@ class DistributeRegistry(Phase):
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether the registry holds all images."""
         return {ConditionType.REGISTRY_AVAILABLE: provisioning(plan, "the registry is not filled yet")}
-
-
-def tree_ready(view: ClusterView, host: HostView) -> bool:
-    """True if the registry on this host holds everything that the images bring."""
-    return bool(view.desired_images(host)) and not view.unresolved and host.done(TREE_JOB, digest(view.registry_tree.digest_source))
 
 
 def _links_of_versions(view: ClusterView) -> tuple[tuple[str, tuple[str, ...]], ...]:

@@ -14,28 +14,33 @@ from dataclasses import replace
 
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
-from sealcluster.core.errors import TerminalError
-from sealcluster.core.images import image_set
 from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PutFiles
 from sealcluster.core.plan import Action, ActionType, PhasePlan
-from sealcluster.core.updates import FILES, ROOTFS
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.environment import REGISTRY_USER
-from sealcluster.phases.load_balancer import EXTERNAL, balancer, balancer_image
-from sealcluster.phases.rootfs_files import files_digest, rootfs_files
-
-PARTS_REPOSITORY = "sealcluster/parts"
-"""Repository of the cluster's registry that offers the parts."""
+from sealcluster.rules.distribute_rootfs import (
+    EXCHANGE_JOB,
+    FETCH_JOB,
+    FILES_JOB,
+    OFFER_JOB,
+    PARTS_JOB,
+    PARTS_REPOSITORY,
+    common_layers,
+    part_digests,
+    parts_digest,
+    parts_present,
+    registry_serves,
+    rootfs_digest,
+    rootfs_ready,
+)
+from sealcluster.rules.environment import REGISTRY_USER
+from sealcluster.rules.rootfs_files import rootfs_files
 
 SEND = ActionType("send", "send the root file system")
 FETCH = ActionType("fetch", "download the root file system")
 OFFER = ActionType("offer", "offer the root file system to other hosts")
 EXCHANGE = ActionType("exchange", "download the root file system from other hosts")
 INSTALL = ActionType("install", "install the root file system")
-
-FETCH_JOB, PARTS_JOB, FILES_JOB = "fetch-parts", ROOTFS, FILES
-OFFER_JOB, EXCHANGE_JOB = "offer-parts", "exchange-parts"
 
 EXCHANGE_PORT = 5002
 """Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""
@@ -168,21 +173,6 @@ def exchange_ring(view: ClusterView) -> tuple[str, ...]:
     return (registry.name, *lacking) if begun or len(lacking) >= MANY else ()
 
 
-def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Layers of the container images that every worker runs: kube-proxy, the load balancer and the pod network.
-
-    They are the same for all hosts of an architecture, because hosts pass on only what they download themselves.
-    """
-    names = {"kube-proxy"}
-    worker = next((h for h in view.workers if view.images_for(h)), None)
-    if worker is not None and balancer(view, worker) != EXTERNAL:
-        names.add(balancer_image(view, worker).partition("@")[0].split("/")[-1].partition(":")[0])
-    images = view.desired_images(host)
-    found = [layer for i in image_set(images) for name, layer in i.registry.layers() if name.split("/")[-1] in names]
-    found += [layer for i in images if view.is_pod_network(i) for _, layer in i.registry.layers()]
-    return tuple(dict.fromkeys(found))
-
-
 def _takes_part(view: ClusterView, host: HostView, registry: HostView) -> bool:
     if host.facts is None or registry.facts is None or host.facts.arch != registry.facts.arch or view.failing(host):
         return False
@@ -211,49 +201,3 @@ def _offers(host: HostView) -> bool:
 
 def _waiting_for_pki(view: ClusterView) -> str:
     return "" if view.pki is not None else "the certificate authorities and the registry's password"
-
-
-def rootfs_ready(view: ClusterView, host: HostView) -> bool:
-    """True if the root file system on the host is the desired one."""
-    if not view.images_for(host) or not host.done(PARTS_JOB, parts_digest(view, host)):
-        return False
-    return host.done(FILES_JOB, view.updates.rootfs_digests.get(host.name) or rootfs_digest(view, host))
-
-
-def rootfs_digest(view: ClusterView, host: HostView) -> str:
-    """Digest of the root file system that the host must have: its parts and its rendered files."""
-    parts = [p.digest for i in image_set(view.desired_images(host)) for p in i.parts]
-    return digest(*parts, files_digest(rootfs_files(view, host)))
-
-
-def known_rootfs_digest(view: ClusterView, host: HostView) -> str:
-    """`rootfs_digest`; empty while something is unknown that the files contain."""
-    if host.spec is None or view.pki is None or any(place not in view.config_texts for place in view.spec.referenced_texts()):
-        return ""
-    try:
-        return rootfs_digest(view, host)
-    except TerminalError:  # the phases report it
-        return ""
-
-
-def part_digests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Parts of the rootfs and patch images for this host's architecture, in order."""
-    return tuple(p.digest for i in image_set(view.images_for(host)) for p in i.parts)
-
-
-def parts_digest(view: ClusterView, host: HostView) -> str:
-    """Digest of all parts that hosts of this architecture need."""
-    return view.updates.revision(host).parts
-
-
-def parts_present(view: ClusterView, host: HostView) -> bool:
-    """True if no part has to be sent: all are in the host's store, installed, or being installed."""
-    identity = parts_digest(view, host)
-    if host.done(PARTS_JOB, identity) or host.running(PARTS_JOB, identity):
-        return True
-    return host.facts is not None and set(part_digests(view, host)) <= host.facts.parts
-
-
-def registry_serves(view: ClusterView, registry: HostView) -> bool:
-    """True if the registry on this host was installed and listens."""
-    return registry.facts is not None and registry.done("registry") and view.spec.registry.port in registry.facts.listening

@@ -9,55 +9,35 @@ The phases for /etc/hosts, load balancers and certificates repair those by thems
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
 
 from sealcluster.api.conditions import ConditionType, Reason
-from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
-from sealcluster.core.ops import File, Job, KeepManifests, PutFiles, RestoreManifests, StartUnits
+from sealcluster.core.ops import Job, KeepManifests, PutFiles, RestoreManifests, StartUnits
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
-from sealcluster.core.updates import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.distribute_rootfs import rootfs_ready
-from sealcluster.phases.encryption import outdated_encryption
-from sealcluster.phases.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries
-from sealcluster.phases.load_balancer import digest_of
-from sealcluster.phases.rootfs_files import files_digest, rootfs_files
+from sealcluster.rules.drift_repair import (
+    API_SERVER,
+    CONTROL_PLANE,
+    COPIES,
+    ETCD,
+    MANIFESTS,
+    PATIENCE,
+    PORTS,
+    REWRITE_JOB,
+    changed_files,
+    drift,
+    missing_manifests,
+    restorable_manifests,
+    stopped_units,
+)
+from sealcluster.rules.rootfs_files import files_digest
 
 START = ActionType("start-units", "start units")
 RESTORE = ActionType("restore-manifests", "restore static pods")
 KEEP = ActionType("keep-manifests", "copy edited static pods")
 REWRITE = ActionType("rewrite-files", "rewrite files")
-REWRITE_JOB = "rewrite-files"
-
-UNITS = ("containerd", "image-cri-shim", "registry", "kubelet")
-"""In the order in which they need each other."""
-STOPPED = ("inactive", "failed")
-MANIFESTS = "/etc/kubernetes/manifests"
-COPIES = "/var/lib/sealcluster/manifests"
-ETCD, API_SERVER = ETCD_MANIFEST, API_SERVER_MANIFEST
-PORTS = {"kube-controller-manager.yaml": 10257, "kube-scheduler.yaml": 10259}
-"""Ports at which these static pods listen while they run."""
-CONTROL_PLANE = (ETCD, API_SERVER, *PORTS)
-PATIENCE = 300.0
-"""Seconds for which a manifest must be observed missing before it is restored, or unchanged before it counts as one that works."""
-
-REPAIRED, KEPT = "it is being repaired", "it stays as it is"
-LATER = f"it is restored after {PATIENCE / 60:.0f} minutes"
-
-
-class Drift(NamedTuple):
-    """One difference from what we left on a host."""
-
-    host: str
-    what: str
-    outcome: str = REPAIRED
-    """What we do about it."""
-
-    def __str__(self) -> str:
-        return f"{self.host}: {self.what} ({self.outcome})"
 
 
 class DriftRepair(Phase):
@@ -138,55 +118,6 @@ class DriftRepair(Phase):
         return {ConditionType.DRIFTED: ConditionValue.true(Reason.DRIFT_FOUND, text) if found else ConditionValue.false()}
 
 
-def drift(view: ClusterView) -> tuple[Drift, ...]:
-    """Everything that differs from what we left, besides manifests that a problem names."""
-    found: list[Drift] = []
-    for host in view.desired:
-        if host.facts is None or not view.joined(host) or host.name in view.updates.updating or host.maintenance:
-            continue
-        found += [Drift(host.name, f"{unit}.service is {host.facts.units[unit]}") for unit in stopped_units(view, host)]
-        found += [Drift(host.name, f"static pod {name} is missing", LATER) for name in restorable_manifests(view, host)]
-        found += [Drift(host.name, f"static pod {name} was edited", KEPT) for name in edited_manifests(view, host)]
-        kept = {f.path for f in _changed(view, host)} - {f.path for f in changed_files(view, host)}
-        for path, file in sorted(host.facts.files.items()):
-            if file.recorded and file.actual != file.recorded:
-                outcome = KEPT if path in kept else REPAIRED
-                found.append(Drift(host.name, f"{path} is {'missing' if file.actual is None else 'changed'}", outcome))
-        block = hosts_block(hosts_entries(view, host)) if entries_known(view, host) else ""
-        if block and host.facts.hosts_block != block and host.done(HOSTS_JOB, digest(block)):
-            found.append(Drift(host.name, "our entries in /etc/hosts are changed"))
-    return tuple(found)
-
-
-def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Units that must run on a joined host and do not. Units that the image does not have are ignored."""
-    if host.facts is None or not view.joined(host):
-        return ()
-    serves = any(h.name == host.name for h in view.registry_hosts)
-    return tuple(u for u in UNITS if host.facts.units.get(u) in STOPPED and (u != "registry" or serves))
-
-
-def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Static pods of the control plane whose files are missing. While etcd is being restored, that is no drift."""
-    if view.state.restore.running or host.facts is None or not host.is_control_plane or not view.joined(host):
-        return ()
-    return tuple(m for m in CONTROL_PLANE if m not in host.facts.manifests)
-
-
-def restorable_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Missing manifests that we restore: those with a copy, except etcd's."""
-    known = host.facts.static_pods if host.facts is not None else {}
-    return tuple(m for m in missing_manifests(view, host) if m != ETCD and m in known)
-
-
-def edited_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Static pods of the control plane whose manifests are not as kubeadm wrote them."""
-    if host.facts is None or not host.is_control_plane or not view.joined(host):
-        return ()
-    pods = host.facts.static_pods
-    return tuple(m for m in CONTROL_PLANE if m in pods and pods[m].actual not in (None, pods[m].written))
-
-
 def working_edits(view: ClusterView, host: HostView) -> tuple[tuple[str, str], ...]:
     """(file name, digest) of manifests that differ from the copy to restore, have not changed for a while, and whose pods run well."""
     if host.facts is None or not host.is_control_plane or not view.joined(host):
@@ -208,21 +139,3 @@ def _runs(view: ClusterView, host: HostView, manifest: str) -> bool:
     if manifest == ETCD:
         return host.facts.etcd is not None and host.facts.etcd.healthy
     return PORTS[manifest] in host.facts.listening
-
-
-def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    """Encryption keys that are not the cluster's, and rendered files of the root file system that differ from what we wrote. Without those that
-    an image's script had changed before: only the script could write them again."""
-    files = host.facts.files if host.facts is not None else {}
-    rendered = tuple(f for f in _changed(view, host) if files[f.path].recorded == digest_of(f))
-    return (*outdated_encryption(view, host), *rendered)
-
-
-def _changed(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    if host.facts is None or not rootfs_ready(view, host):
-        return ()
-    prefix = paths.rootfs(view.name) + "/"
-    changed = {p for p, f in host.facts.files.items() if p.startswith(prefix) and f.recorded and f.actual != f.recorded}
-    if not changed:
-        return ()
-    return tuple(File(prefix + f.path, f.content, f.mode) for f in rootfs_files(view, host) if prefix + f.path in changed)

@@ -25,10 +25,11 @@ from sealcluster.core.state import RestoreRecord
 from sealcluster.core.updates import RETURNED
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.etcd_lock import etcd_lock
-from sealcluster.phases.host_removal import ETCD_JOB, ETCD_JOBS, acknowledge, acknowledged, out_of_reach, replaced, running_job
-from sealcluster.phases.kubernetes_versions import reason_not_to_return
-from sealcluster.phases.pull_images import PullImages
+from sealcluster.phases.steps.etcd_lock import etcd_lock
+from sealcluster.rules.etcd_restore import RESTORE_JOB, START_JOB, STOP_JOB
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, acknowledge, acknowledged, out_of_reach, replaced
+from sealcluster.rules.kubernetes_versions import reason_not_to_return
+from sealcluster.rules.names import PULL_IMAGES, running_job
 
 BEGIN = ActionType("begin", "begin to restore etcd")
 STOP = ActionType("stop", "stop the control plane")
@@ -37,8 +38,6 @@ ADD = ActionType("add", "add {subject} to the restored etcd")
 START = ActionType("start", "start etcd as a new member")
 PROMOTE = ActionType("promote", "make {subject} a voting member of etcd")
 END = ActionType("end", "end the restore")
-
-STOP_JOB, RESTORE_JOB, START_JOB = "etcd-restore-stop", "etcd-restore", "etcd-restore-start"
 
 LOST_AFTER = 300.0
 """Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
@@ -74,7 +73,7 @@ class EtcdRestore(Phase):
             problem = Problem("RestoreFailed", text, phase=self.name, remedy=remedy, cluster=True)
             return replace(self._next(view) if running else PhasePlan(), problems=(problem,))
         waiting_for = _newer_kubelet(view) if _earlier_version(view, request) else ""
-        if not (running or view.images or any(failure.problem.phase == PullImages.name for failure in view.failures.values())):
+        if not (running or view.images or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())):
             waiting_for = "the cluster images"  # they tell whether the control plane returns to an earlier version
         return PhasePlan((Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=waiting_for, disruptive=True),), total=1)
 
@@ -275,11 +274,6 @@ def _lost_applications(view: ClusterView, request: str) -> frozenset[str]:
         return frozenset()
     taken = min((s.time - host.facts.skew for s in host.facts.snapshots if s.revision == revision), default=math.inf)
     return frozenset(image for image, guest in view.state.guests.items() if guest.time > taken)
-
-
-def before_restore(host: HostView, step: str) -> bool:
-    """True if this step was done before etcd was restored, so that its effect on the cluster may be lost."""
-    return host.facts is not None and not (host.facts.after(step, STOP_JOB) and host.facts.after(step, RETURNED))
 
 
 def _stop_job(view: ClusterView) -> str:

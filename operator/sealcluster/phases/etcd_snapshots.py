@@ -6,23 +6,28 @@ disk busy.
 
 from __future__ import annotations
 
-from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.digest import digest
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import Job, TakeSnapshot
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
-from sealcluster.core.updates import KUBEADM_UPGRADE, RETURNED
-from sealcluster.core.view import MAX_SKEW, ClusterView, HostView
+from sealcluster.core.plan import Action, PhasePlan, Problem, action_key
+from sealcluster.core.updates import KUBEADM_UPGRADE
+from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.etcd_snapshots import (
+    DAY,
+    REQUESTED_JOB,
+    SCHEDULED_JOB,
+    SNAPSHOT_JOBS,
+    TAKE,
+    UPDATE_JOB,
+    before_update,
+    healthy,
+    open_request,
+    why_due,
+)
+from sealcluster.rules.names import ETCD_SNAPSHOTS
 
-TAKE = ActionType("take", "take a snapshot of etcd")
-
-SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB = "etcd-snapshot", "etcd-snapshot-request", "etcd-snapshot-update"
-"""Journal steps. The digests of the last two tell which request was served, and before which update of the host the snapshot was taken."""
 TIMEOUT = 3600.0
-QUIET = 3600.0
-"""Seconds after an operator has started in which it takes no scheduled snapshot. A short command never takes one."""
-DAY = 86400.0
 WAY_BACK = 7 * DAY
 """Seconds after the end of an upgrade for which the snapshots from before it stay."""
 
@@ -30,9 +35,9 @@ WAY_BACK = 7 * DAY
 class EtcdSnapshots(Phase):
     """By schedule, on request (the annotation `sealcluster.io/snapshot`), and before a control-plane host is updated."""
 
-    name = "etcd-snapshots"
+    name = ETCD_SNAPSHOTS
     title = "taking snapshots of etcd"
-    parallel_jobs = frozenset({SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB})
+    parallel_jobs = SNAPSHOT_JOBS
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """One host after another. A host that fails or does not answer keeps no other one waiting."""
@@ -44,7 +49,7 @@ class EtcdSnapshots(Phase):
             waiting_for = "" if name == turn else f"the snapshot on {turn}" if turn else "etcd to be healthy, or its next attempt"
             step = _job(view, view.hosts[name]).step
             actions.append(Action(self.name, TAKE, name, why, waiting_for, job=step, parallel="snapshots", housekeeping=True))
-        unhealthy = [name for name in due if _requested(view, view.hosts[name]) and not healthy(view.hosts[name])]
+        unhealthy = [name for name in due if open_request(view, view.hosts[name]) and not healthy(view.hosts[name])]
         return PhasePlan(tuple(actions), tuple(self._unhealthy(name) for name in unhealthy))
 
     def _ready(self, view: ClusterView, host: HostView) -> bool:
@@ -63,47 +68,7 @@ class EtcdSnapshots(Phase):
 def request_served(view: ClusterView) -> bool:
     """True once every control-plane host that can has taken the requested snapshot, or has failed."""
     hosts = (h for h in view.joined_control_plane if healthy(h) and not h.leaving)
-    return all(not _requested(view, h) or EtcdSnapshots.key(h.name, TAKE) in view.failures for h in hosts)
-
-
-def healthy(host: HostView) -> bool:
-    """True if the etcd member on this host answers and is healthy."""
-    return host.facts is not None and host.facts.etcd is not None and host.facts.etcd.healthy
-
-
-def why_due(view: ClusterView, host: HostView) -> str:
-    """Why this host needs a snapshot now; empty: it needs none."""
-    if host.facts is None:
-        return ""
-    if any(job.state == "running" for step, job in host.facts.jobs.items() if step in EtcdSnapshots.parallel_jobs):
-        return "it is being taken"
-    if _requested(view, host):
-        return "it was requested"
-    if before_update(view, host):
-        return "the host is about to be updated"
-    interval = duration(view.spec.etcd.snapshots.interval).total_seconds()
-    if view.observed_for < min(interval, QUIET):
-        return ""
-    if not host.facts.snapshots:
-        return "there is none"
-    age = view.clock_of(host) - host.facts.snapshots[0].time
-    return "" if -MAX_SKEW <= age < interval else "the newest one is old"  # a time in the future comes from a clock that was wrong
-
-
-def _requested(view: ClusterView, host: HostView) -> str:
-    """Digest of a request that this host has not served yet; empty: none."""
-    request = view.annotations.get(SNAPSHOT_ANNOTATION, "")
-    return digest(request) if request and not host.done(REQUESTED_JOB, digest(request)) else ""
-
-
-def before_update(view: ClusterView, host: HostView) -> str:
-    """Digest of the update that a control-plane host waits for and has no new snapshot for yet; empty: none."""
-    if not host.is_control_plane or host.name not in view.updates.outdated or host.facts is None:
-        return ""
-    update, entry = digest("before", view.updates.revision(host).digest), host.facts.journal.get(UPDATE_JOB)
-    if not host.done(UPDATE_JOB, update) or entry is None or not host.facts.after(UPDATE_JOB, RETURNED):
-        return update
-    return "" if view.clock_of(host) - entry.time < DAY else update  # an update may wait for days, for example for its window
+    return all(not open_request(view, h) or action_key(ETCD_SNAPSHOTS, h.name, TAKE) in view.failures for h in hosts)
 
 
 def _version(view: ClusterView) -> str:
@@ -126,7 +91,7 @@ def _spared(view: ClusterView, host: HostView) -> tuple[int, ...]:
 
 def _job(view: ClusterView, host: HostView) -> Job:
     assert host.facts is not None
-    requested, update = _requested(view, host), before_update(view, host)
+    requested, update = open_request(view, host), before_update(view, host)
     newest = host.facts.snapshots[0].number if host.facts.snapshots else 0
     op = TakeSnapshot(_version(view), view.spec.etcd.snapshots.keep, _spared(view, host))
     if requested:

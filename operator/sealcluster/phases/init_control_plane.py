@@ -13,42 +13,25 @@ from sealcluster.api import made_from
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
-from sealcluster.core.digest import digest
 from sealcluster.core.errors import TransientError
-from sealcluster.core.ops import File, Job, KubeadmInit, KubeadmReset
+from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.state import InitRecord, StateRecord
-from sealcluster.core.view import INITIALIZED, JOINED, RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import JOINED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.bootstrap import bootstrapped
-from sealcluster.phases.certificates import certificates_ready
-from sealcluster.phases.encryption import encryption_files
-from sealcluster.phases.host_removal import ours, running_job
-from sealcluster.phases.hosts_file import hosts_file_written
-from sealcluster.phases.kubeadm_inputs import AUDIT_POLICY, cluster_inputs, node_inputs
-from sealcluster.phases.pull_container_images import pulled_or_failed
-from sealcluster.render.kubeadm.defaults import AUDIT_POLICY_PATH, DEFAULT_AUDIT_POLICY
 from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules.bootstrap import bootstrapped
+from sealcluster.rules.certificates import certificates_ready
+from sealcluster.rules.host_removal import ours
+from sealcluster.rules.hosts_file import hosts_file_written
+from sealcluster.rules.init_control_plane import INIT_JOB, init_digest, rootfs_digests, static_files
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.names import running_job
+from sealcluster.rules.pull_container_images import pulled_or_failed
 
 INIT = ActionType("init", "initialise the control plane")
 RECORD = ActionType("record", "record the new cluster")
 RESET = ActionType("reset", "clean up after the failed attempt")
-
-INIT_JOB = INITIALIZED
-
-
-def static_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    """Files that the API server mounts. Without them, it does not start."""
-    rootfs = view.rootfs_for(host)
-    policy = rootfs.small_files.get(AUDIT_POLICY) if rootfs else None
-    policy = policy or (DEFAULT_AUDIT_POLICY if view.state.hardened else None)
-    audit = (File(AUDIT_POLICY_PATH, policy.encode(), 0o600),) if policy else ()
-    return (*audit, *encryption_files(view))
-
-
-def init_digest(cluster_id: str, attempt: int) -> str:
-    """Identity of one attempt."""
-    return digest(cluster_id, INIT_JOB, attempt)
 
 
 class InitControlPlane(Phase):
@@ -212,8 +195,3 @@ def _record_too_old(view: ClusterView, host: HostView) -> Problem:
 
 def _answers(host: HostView) -> str:
     return "" if host.facts is not None and host.facts.etcd is not None and host.facts.etcd.cluster_id else "etcd to answer"
-
-
-def rootfs_digests(view: ClusterView) -> dict[str, str]:
-    """Digests of the rootfs image, by architecture."""
-    return {arch: image.digest for arch, images in view.images.items() for image in images if image.type == "rootfs"}

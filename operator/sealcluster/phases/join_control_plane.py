@@ -10,22 +10,16 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
 from sealcluster.core.view import CLAIMED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.bootstrap import bootstrapped
-from sealcluster.phases.certificates import certificates_ready
-from sealcluster.phases.etcd_lock import etcd_lock, remove_member, unreachable_holder, waiting_for_holder
-from sealcluster.phases.host_removal import (
-    ETCD_JOB,
-    PATIENCE,
-    REMOVE_MEMBER,
-    dead_members,
-    ensure_no_etcd_job,
-    give_up,
-    member_of,
-    running_job,
-)
-from sealcluster.phases.join import API_SERVER, CLOSED_PORTS, JOIN_JOB, JOIN_JOBS, RESET, join, must_reset, reset, waiting_for_cluster
-from sealcluster.phases.preflight import closed_ports
-from sealcluster.phases.pull_container_images import pulled_or_failed
+from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, etcd_lock, remove_member
+from sealcluster.phases.steps.join import RESET, join, reset
+from sealcluster.rules.bootstrap import bootstrapped
+from sealcluster.rules.certificates import certificates_ready
+from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
+from sealcluster.rules.host_removal import ETCD_JOB, PATIENCE, REMOVE_MEMBER, dead_members, give_up, member_of
+from sealcluster.rules.join import must_reset, waiting_for_cluster
+from sealcluster.rules.names import API_SERVER, CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOB, JOIN_JOBS, running_job
+from sealcluster.rules.preflight import closed_ports
+from sealcluster.rules.pull_container_images import pulled_or_failed
 
 JOIN = ActionType("join", "join the control plane")
 DROP = ActionType("drop", "remove the stale etcd member of {subject}")
@@ -34,7 +28,7 @@ DROP = ActionType("drop", "remove the stale etcd member of {subject}")
 class JoinControlPlane(Phase):
     """Every join adds an etcd member: first a learner, then a voter."""
 
-    name = "join-control-plane"
+    name = JOIN_CONTROL_PLANE
     title = "joining the control plane"
     milestone = True
     host_state = HostState.JOINING

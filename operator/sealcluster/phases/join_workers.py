@@ -6,12 +6,13 @@ from sealcluster.api.status import HostState
 from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.view import CLAIMED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.bootstrap import bootstrapped
-from sealcluster.phases.host_removal import running_job
-from sealcluster.phases.hosts_file import hosts_file_written
-from sealcluster.phases.join import API_SERVER, CLOSED_PORTS, JOIN_JOB, JOIN_JOBS, RESET, join, must_reset, reset, waiting_for_cluster
-from sealcluster.phases.preflight import closed_ports
-from sealcluster.phases.pull_container_images import pulled_or_failed
+from sealcluster.phases.steps.join import RESET, join, reset
+from sealcluster.rules.bootstrap import bootstrapped
+from sealcluster.rules.hosts_file import hosts_file_written
+from sealcluster.rules.join import must_reset, waiting_for_cluster
+from sealcluster.rules.names import API_SERVER, CLOSED_PORTS, JOIN_JOB, JOIN_JOBS, running_job
+from sealcluster.rules.preflight import closed_ports
+from sealcluster.rules.pull_container_images import pulled_or_failed
 
 JOIN = ActionType("join", "join the cluster")
 

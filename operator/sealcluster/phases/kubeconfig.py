@@ -6,8 +6,8 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.renewal import is_due, wrong_clock
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.join import API_SERVER
-from sealcluster.phases.kubeadm_inputs import certificate_policy
+from sealcluster.rules.kubeadm_inputs import certificate_policy
+from sealcluster.rules.names import API_SERVER
 
 WRITE = ActionType("write", "write the kubeconfig")
 

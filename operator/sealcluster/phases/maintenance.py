@@ -6,17 +6,15 @@ what they have missed, and uncordons them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import replace
-
 from sealcluster.api.status import HostState
 from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.drain import away, drain, no_place, set_aside
-from sealcluster.phases.join import API_SERVER
+from sealcluster.phases.drain import drain
+from sealcluster.rules.drain import away, no_place, set_aside
+from sealcluster.rules.names import API_SERVER
 
 DRAIN = ActionType("drain", "drain for maintenance")
 
@@ -71,20 +69,3 @@ def _not_now(view: ClusterView, host: HostView) -> str:
         return f"more healthy etcd members: {len(left)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed"
     updating = view.updates.updating_control_plane
     return f"{updating} to be updated" if updating else ""
-
-
-def leave_alone(view: ClusterView, phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """The plans without what other phases would do on hosts in maintenance, and without what they find wrong there."""
-    aside = {host.name for host in view.hosts.values() if host.maintenance}
-    return (
-        {name: plan if phases[name].acts_in_maintenance else _without(plan, aside) for name, plan in plans.items()}
-        if aside
-        else dict(plans)
-    )
-
-
-def _without(plan: PhasePlan, aside: set[str]) -> PhasePlan:
-    actions = tuple(a for a in plan.actions if a.host not in aside or a.housekeeping)
-    problems = tuple(p for p in plan.problems if p.host not in aside or p.cluster)
-    left_out = {a.host for a in plan.actions} - {a.host for a in actions}
-    return replace(plan, actions=actions, problems=problems, total=max(plan.done, plan.total - len(left_out)))

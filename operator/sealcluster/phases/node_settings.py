@@ -6,11 +6,11 @@ from sealcluster.core.facts import NodeFacts
 from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
 UPDATE = ActionType("update", "update labels and taints")
 
 Taint = tuple[str, str, str]
-CONTROL_PLANE_TAINTS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
 
 
 class NodeSettings(Phase):

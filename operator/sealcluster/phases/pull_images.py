@@ -5,6 +5,7 @@ from __future__ import annotations
 from sealcluster.core.plan import Action, ActionType, PhasePlan
 from sealcluster.core.view import ARCHITECTURES, ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.names import PULL_IMAGES
 
 PULL = ActionType("pull", "pull images for {subject}")
 
@@ -12,7 +13,7 @@ PULL = ActionType("pull", "pull images for {subject}")
 class PullImages(Phase):
     """Hosts are changed only after all images were found and checked."""
 
-    name = "pull-images"
+    name = PULL_IMAGES
     title = "pulling images"
     local = True
     milestone = True

@@ -18,27 +18,26 @@ from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import INITIALIZED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.drain import away, cordoned, drain, max_unavailable, no_place, set_aside
-from sealcluster.phases.etcd_lock import remove_member, unreachable_holder, waiting_for_holder
-from sealcluster.phases.host_removal import (
+from sealcluster.phases.drain import drain
+from sealcluster.phases.steps.clean import clean
+from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
+from sealcluster.rules.drain import away, cordoned, max_unavailable, no_place, set_aside
+from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
+from sealcluster.rules.host_removal import (
     CLEAN_JOB,
     ETCD_JOBS,
     PATIENCE,
     REMOVE_MEMBER,
     acknowledged,
-    clean,
-    ensure_no_etcd_job,
     lost,
     member_of,
     not_clean,
     ours,
     out_of_reach,
-    running_job,
 )
-from sealcluster.phases.init_control_plane import init_digest
-from sealcluster.phases.join import API_SERVER
-from sealcluster.phases.join_control_plane import JoinControlPlane
-from sealcluster.phases.removal_guards import Guard, no_longer_used, replacement_joined
+from sealcluster.rules.init_control_plane import init_digest
+from sealcluster.rules.names import API_SERVER, JOIN_CONTROL_PLANE, running_job
+from sealcluster.rules.removal_guards import Guard, no_longer_used, replacement_joined
 
 BEGIN = ActionType("begin", "begin the removal")
 REJOIN = ActionType("rejoin", "leave the cluster and join it again")
@@ -159,7 +158,7 @@ class RemoveHosts(Phase):
         if any(a.type is REMOVE_MEMBER and not a.waiting_for for a in planned):
             return "the removal of another etcd member"
         mine = self.key(on, REMOVE_MEMBER, host.name)
-        if any(a.key != mine and (a.phase == JoinControlPlane.name or a.type is REMOVE_MEMBER) for a in view.running.values()):
+        if any(a.key != mine and (a.phase == JOIN_CONTROL_PLANE or a.type is REMOVE_MEMBER) for a in view.running.values()):
             return "another etcd change"
         busy = next((h.name for h in view.hosts.values() if h.is_control_plane and running_job(h, *ETCD_JOBS)), "")
         if busy:

@@ -21,11 +21,10 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.ports import PKI, NodeIdentity
 from sealcluster.core.quorum import reason_not_to_stop
 from sealcluster.core.state import RotationRecord
-from sealcluster.core.view import JOINED, ClusterView, HostView
+from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.certificates import (
+from sealcluster.rules.certificates import (
     PKI_DIRECTORY,
-    REPLACE_AUTHORITIES,
     RESTART_TIMEOUT,
     TRUST_JOB,
     authority_files,
@@ -36,9 +35,10 @@ from sealcluster.phases.certificates import (
     restart_digest,
     retiring,
 )
-from sealcluster.phases.drain import max_unavailable
-from sealcluster.phases.host_removal import running_job
-from sealcluster.phases.kubeadm_inputs import certificate_policy
+from sealcluster.rules.drain import max_unavailable
+from sealcluster.rules.join import may_be_joining
+from sealcluster.rules.kubeadm_inputs import certificate_policy
+from sealcluster.rules.names import REPLACE_AUTHORITIES
 
 CREATE = ActionType("create", "create new certificate authorities")
 RENEW = ActionType("renew", "renew the kubelet's certificates")
@@ -168,14 +168,6 @@ class ReplaceAuthorities(Phase):
         files = () if host.is_control_plane else (File(f"{PKI_DIRECTORY}/ca.crt", new.encode(), 0o644),)
         install = Job(RENEW_JOB, _identity(pki), InstallKubeletCertificates(signed, new, files), timeout=120)
         await context.executor.run(host.name, install, reason="CertificateFailed")
-
-
-def may_be_joining(view: ClusterView, host: HostView) -> bool:
-    """True while a join runs on the host, or may run there out of our sight."""
-    if view.joined(host) or host.entry is None:
-        return False
-    ours = any(action.host == host.name and action.job == JOINED for action in view.running.values())
-    return ours or host.facts is None or bool(running_job(host, JOINED))
 
 
 def _not_now(view: ClusterView, host: HostView) -> str:

@@ -15,11 +15,11 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.state import EncryptionRecord
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.drift_repair import REWRITE_JOB
-from sealcluster.phases.encryption import outdated_encryption
-from sealcluster.phases.replace_authorities import may_be_joining
 from sealcluster.pki.encryption import key_names, with_first_key, with_key
 from sealcluster.render.kubeadm.hardening import RELOAD_SINCE
+from sealcluster.rules.drift_repair import REWRITE_JOB
+from sealcluster.rules.encryption import outdated_encryption
+from sealcluster.rules.join import may_be_joining
 
 ADD = ActionType("add", "add a new key")
 USE = ActionType("use", "encrypt with the new key")

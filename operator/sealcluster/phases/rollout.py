@@ -27,36 +27,35 @@ from sealcluster.core.state import MAINTENANCE, StateRecord
 from sealcluster.core.updates import FILES, SETTINGS, UPDATE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.bootstrap import INIT, INIT_CRI, script_job
-from sealcluster.phases.certificates import distrustful
-from sealcluster.phases.distribute_registry import tree_ready
-from sealcluster.phases.distribute_rootfs import rootfs_ready
-from sealcluster.phases.drain import away, cordoned, drain, max_unavailable, no_place, set_aside
-from sealcluster.phases.drift_repair import COPIES, MANIFESTS, edited_manifests
-from sealcluster.phases.etcd_snapshots import before_update
-from sealcluster.phases.host_removal import running_job
-from sealcluster.phases.hosts_file import hosts_file_written
-from sealcluster.phases.init_control_plane import rootfs_digests
-from sealcluster.phases.join import API_SERVER, JOIN_JOB
-from sealcluster.phases.kubeadm_inputs import cluster_inputs, node_inputs, patches
-from sealcluster.phases.kubernetes_versions import (
+from sealcluster.phases.drain import drain
+from sealcluster.phases.steps.upgrade import upgrade
+from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules.bootstrap import INIT, INIT_CRI, script_job
+from sealcluster.rules.certificates import distrustful
+from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.distribute_rootfs import rootfs_ready
+from sealcluster.rules.drain import away, cordoned, max_unavailable, no_place, set_aside
+from sealcluster.rules.drift_repair import COPIES, MANIFESTS, edited_manifests
+from sealcluster.rules.etcd_snapshots import before_update
+from sealcluster.rules.hosts_file import hosts_file_written
+from sealcluster.rules.init_control_plane import rootfs_digests
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs, patches
+from sealcluster.rules.kubernetes_versions import (
     UPGRADE_JOB,
     needs_kubeadm,
     next_intermediate,
     reached_version,
     reason_not_to_return,
     stages,
-    upgrade,
     upgrade_interrupted,
     versions_ahead,
 )
-from sealcluster.phases.node_settings import CONTROL_PLANE_TAINTS
-from sealcluster.phases.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work, task_due
-from sealcluster.phases.preflight import MIN_FREE_MIB, check_cgroups
-from sealcluster.phases.pull_container_images import pulled
-from sealcluster.phases.removal_guards import outdated_until_replaced
-from sealcluster.phases.rollout_gate import closed_window, missing_approval, missing_restore
-from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules.names import API_SERVER, CONTROL_PLANE_TAINTS, JOIN_JOB, running_job
+from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work, task_due
+from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
+from sealcluster.rules.pull_container_images import pulled
+from sealcluster.rules.removal_guards import outdated_until_replaced
+from sealcluster.rules.rollout_gate import closed_window, missing_approval, missing_restore
 
 DRAIN = ActionType("drain", "drain for the update")
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes")

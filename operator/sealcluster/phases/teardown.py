@@ -5,7 +5,9 @@ from __future__ import annotations
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.host_removal import CLEAN_JOB, acknowledged, clean, lost, not_clean, ours, out_of_reach, running_job
+from sealcluster.phases.steps.clean import clean
+from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
+from sealcluster.rules.names import running_job
 
 CLEAN = ActionType("clean", "clean the host")
 RELEASE = ActionType("release", "release the host")

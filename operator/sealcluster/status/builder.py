@@ -33,10 +33,10 @@ from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_H
 from sealcluster.core.plan import Action, Problem
 from sealcluster.core.view import BackupView, HostView
 from sealcluster.phases import Phase
-from sealcluster.phases.clusterfile import clusterfile
 from sealcluster.phases.rollout import Rollout
-from sealcluster.phases.rollout_gate import plan_digest
 from sealcluster.render.fingerprint import fingerprint
+from sealcluster.rules.clusterfile import clusterfile
+from sealcluster.rules.rollout_gate import plan_digest
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
 from sealcluster.status.report import Report, as_reason

@@ -12,8 +12,8 @@ import yaml
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.state import cluster_lock
 from sealcluster.images.registry import transport
-from sealcluster.phases.host_removal import give_up
-from sealcluster.phases.rollout_gate import missing_approval
+from sealcluster.rules.host_removal import give_up
+from sealcluster.rules.rollout_gate import missing_approval
 from simulator.model.images import CNI, ROOTFS
 from unit.core.views import running_view, spec, view
 

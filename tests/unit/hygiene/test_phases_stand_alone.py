@@ -1,4 +1,4 @@
-"""A phase is one file: no code outside `phases` knows a phase, a journal step or the text of an action by its name."""
+"""No code outside `phases` and `rules` knows a phase, a journal step or the text of an action by its name."""
 
 import ast
 from pathlib import Path
@@ -9,7 +9,7 @@ from sealcluster.core.plan import ActionType
 from sealcluster.phases import PHASES, TEARDOWN
 
 PACKAGE = Path(phases.__file__).parents[1]
-FOLDER = Path(phases.__file__).parent
+FILES = sorted(path for folder in ("phases", "rules") for path in (PACKAGE / folder).rglob("*.py"))
 HOST_STATE = {view.CLAIMED, view.INITIALIZED, view.JOINED, view.RESET_JOB, updates.ROOTFS, updates.INIT_SCRIPT, updates.UPDATE}
 """Steps that tell what a host is. `core.view` and `core.updates` name them once, for everybody."""
 
@@ -25,10 +25,10 @@ def constants(path):
 
 def vocabulary():
     names = {phase.name for phase in (*PHASES, *TEARDOWN)}
-    steps = {v.value for p in FOLDER.glob("*.py") for n, v in constants(p) if n.endswith("_JOB") and isinstance(v, ast.Constant)}
+    steps = {v.value for p in FILES for n, v in constants(p) if n.endswith("_JOB") and isinstance(v, ast.Constant)}
     titles = {
         str(call.args[1].value)
-        for path in FOLDER.glob("*.py")
+        for path in FILES
         for call in ast.walk(ast.parse(path.read_text()))
         if isinstance(call, ast.Call) and isinstance(call.func, ast.Name) and call.func.id == ActionType.__name__
     }
@@ -40,7 +40,7 @@ def vocabulary():
 
 def others():
     for path in PACKAGE.rglob("*.py"):
-        if FOLDER not in path.parents:
+        if path not in FILES:
             yield from (
                 (f"{path.relative_to(PACKAGE)}:{getattr(node, 'lineno', 0)}", node) for node in ast.walk(ast.parse(path.read_text()))
             )

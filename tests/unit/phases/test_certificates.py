@@ -8,16 +8,8 @@ from sealcluster.core.facts import JournalEntry
 from sealcluster.core.plan import Failure, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.phases import certificates
-from sealcluster.phases.certificates import (
-    API_SERVER_JOB,
-    API_SERVER_LIFE,
-    CONTROLLERS_JOB,
-    RENEW,
-    RESTART,
-    RESTART_API,
-    RESTART_JOB,
-    Certificates,
-)
+from sealcluster.phases.certificates import API_SERVER_JOB, API_SERVER_LIFE, RENEW, RESTART, RESTART_API, Certificates
+from sealcluster.rules.certificates import CONTROLLERS_JOB, RESTART_JOB
 from unit.core.views import journal, running_view
 
 PHASE = Certificates()

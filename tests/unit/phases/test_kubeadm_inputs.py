@@ -3,9 +3,9 @@
 import yaml
 
 from sealcluster.core.images import ImageInfo
-from sealcluster.phases.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.render.kubeadm.documents import render_init, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from unit.core import views
 
 

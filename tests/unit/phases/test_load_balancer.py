@@ -6,8 +6,8 @@ import pytest
 
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo
-from sealcluster.phases.load_balancer import HAPROXY_MANIFEST, LVSCARE_MANIFEST, balancer_files, balancer_image, balancer_known
 from sealcluster.render.static_pods import haproxy_files, lvscare_files
+from sealcluster.rules.load_balancer import HAPROXY_MANIFEST, LVSCARE_MANIFEST, balancer_files, balancer_image, balancer_known
 from unit.core.views import running_view, spec, view
 
 SERVERS = ("10.0.0.1:6443", "10.0.0.2:6443")

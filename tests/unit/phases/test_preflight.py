@@ -7,7 +7,8 @@ import pytest
 from sealcluster.core.facts import Disk, Owner
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.view import HostView
-from sealcluster.phases.preflight import CLUSTER, Preflight, blockers, closed_ports, excluded, preflight
+from sealcluster.phases.preflight import Preflight
+from sealcluster.rules.preflight import CLUSTER, blockers, closed_ports, excluded, preflight
 from unit.core.views import CLUSTER_ID, facts, host, journal, running_view, spec, view
 
 SPEC = spec(1, 1)

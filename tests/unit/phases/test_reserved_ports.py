@@ -1,7 +1,7 @@
 """Ports that no outgoing connection of a host may take."""
 
-from sealcluster.phases.claim import reserved_ports
-from sealcluster.phases.preflight import checked_ports
+from sealcluster.rules.bootstrap import reserved_ports
+from sealcluster.rules.preflight import checked_ports
 from unit.core.views import spec, view
 
 

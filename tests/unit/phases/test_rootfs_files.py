@@ -6,7 +6,7 @@ import pytest
 
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo
-from sealcluster.phases.rootfs_files import application_files, rootfs_files
+from sealcluster.rules.rootfs_files import application_files, rootfs_files
 from unit.core import views
 
 PASSWORD = "3c5a0f"
@@ -115,7 +115,7 @@ def test_results_are_cached_by_all_inputs(monkeypatch):
         rendered.append(name)
         return f"{text} {data['registryDomain']} {data.get('A', '')}"
 
-    monkeypatch.setattr("sealcluster.phases.rootfs_files.render", render)
+    monkeypatch.setattr("sealcluster.rules.rootfs_files.render", render)
     made = {"templates": {"etc/once.tmpl": "once"}}
     for _ in range(3):
         assert files(cluster(image(**made))) == {"etc/once": (0o644, "once sealos.hub ")}

@@ -37,7 +37,7 @@ def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
                 yield FieldError(
                     f"{path}.{field}", f"{address} of host {host.name} is also spec.endpoint.vip: choose another virtual address"
                 )
-        if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see phases/preflight.py
+        if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see rules/preflight.py
             yield FieldError(f"{path}.name", f"must have at most {MAX_NAME_IN_CERTIFICATE} characters, because certificates contain it")
         yield from env_errors(host.env, f"{path}.env")
         yield from _label_errors(host, path)

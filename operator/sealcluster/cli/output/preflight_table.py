@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from sealcluster.cli.output.columns import table
-from sealcluster.phases.preflight import CLUSTER, Check
+from sealcluster.rules.preflight import CLUSTER, Check
 
 
 def lines(results: list[Check]) -> list[str]:

@@ -11,8 +11,8 @@ from sealcluster.cli.errors import cli_remedy
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import HostView
 from sealcluster.engine import Report
-from sealcluster.phases.host_removal import differences
 from sealcluster.render.fingerprint import fingerprint
+from sealcluster.rules.host_removal import differences
 
 OUTPUT_LINES = 5
 """Last lines of a failed step's output that are shown. `status` and the log show more."""

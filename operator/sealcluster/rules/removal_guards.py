@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
-from sealcluster.phases.distribute_registry import REGISTRY_JOB, tree_ready
-from sealcluster.phases.distribute_rootfs import registry_serves
-from sealcluster.phases.hosts_file import entries_known, hosts_file_written
-from sealcluster.phases.kubernetes_versions import next_intermediate
-from sealcluster.phases.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_known, balancer_written
+from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
+from sealcluster.rules.distribute_rootfs import registry_serves
+from sealcluster.rules.hosts_file import entries_known, hosts_file_written
+from sealcluster.rules.kubernetes_versions import next_intermediate
+from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_known, balancer_written
 
 ETCD_BROKEN = 60.0
 """Seconds without a healthy etcd member after which a host counts as broken. A member that restarts is back earlier."""

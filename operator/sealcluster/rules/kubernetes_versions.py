@@ -7,20 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.images import ImageInfo, version_numbers
-from sealcluster.core.ops import Job, KubeadmUpgrade
 from sealcluster.core.updates import KUBEADM_UPGRADE, UPDATE
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW, minor
 from sealcluster.core.view import ClusterView, HostView
-from sealcluster.phases.base import Context, digest_role
-from sealcluster.phases.kubeadm_inputs import patches
+from sealcluster.rules.names import digest_role
 
 UPGRADE_JOB = KUBEADM_UPGRADE
-TOOLS = "bin"
-"""Name of the part of a rootfs image that has kubeadm."""
 
 
 def needs_kubeadm(view: ClusterView, host: HostView) -> bool:
@@ -78,23 +73,6 @@ def versions_ahead(view: ClusterView, host: HostView) -> str:
     return f"it runs Kubernetes {running}, next {', then '.join(following)}" if following else ""
 
 
-async def upgrade(context: Context, view: ClusterView, host: HostView, image: ImageInfo | None = None) -> None:
-    """Run `kubeadm upgrade`, with the kubeadm of the root file system or of a rootfs image that the host does not install."""
-    version = image.version if image is not None else view.version
-    parts = tuple(part.digest for part in image.parts if part.name == TOOLS) if image is not None else ()
-    identity = _digest(view, host, version)
-    if parts and not host.running(UPGRADE_JOB, identity):
-        missing = await context.executor.missing(host.name, parts)
-        await context.executor.send(host.name, [part for part in parts if part in missing], context.progress)
-    role = "control-plane" if host.is_control_plane else "worker"
-    others = [h for h in view.joined_control_plane if h.name != host.name]
-    upgraded = (h for h in others if h.done(UPGRADE_JOB, _digest(view, h, version)))
-    # Hosts that have returned to an earlier version since do not count.
-    first = host.is_control_plane and all(version_numbers(view.version_of(h)) < version_numbers(version) for h in upgraded)
-    op = KubeadmUpgrade(paths.rootfs(view.name), version, host.name, role, first=first, parts=parts, patches=patches(view, host))
-    await context.executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason="KubeadmUpgradeFailed")
-
-
 def reached_version(view: ClusterView, hosts: Sequence[HostView]) -> str:
     """The intermediate version that all these control-plane hosts have reached, if it is newer than the one on record; otherwise the latter."""
     versions = [view.version_of(host) for host in hosts]
@@ -106,8 +84,9 @@ def reached_version(view: ClusterView, hosts: Sequence[HostView]) -> str:
 def _ended(view: ClusterView, host: HostView, version: str) -> bool | None:
     """Whether the host's latest `kubeadm upgrade` has succeeded; None if it was to another version."""
     entry = host.facts.journal.get(UPGRADE_JOB) if host.facts is not None else None
-    return entry.state == "done" if entry is not None and entry.digest == _digest(view, host, version) else None
+    return entry.state == "done" if entry is not None and entry.digest == upgrade_digest(view, host, version) else None
 
 
-def _digest(view: ClusterView, host: HostView, version: str) -> str:
+def upgrade_digest(view: ClusterView, host: HostView, version: str) -> str:
+    """Identity of the upgrade of this host to a version."""
     return digest(view.state.cluster_id, UPGRADE_JOB, version, host.name, digest_role(host))

@@ -13,8 +13,8 @@ from sealcluster.core.digest import digest
 from sealcluster.core.images import Revision, version_numbers
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
-from sealcluster.phases.kubernetes_versions import snapshot_from
-from sealcluster.phases.operating_system import task_text
+from sealcluster.rules.kubernetes_versions import snapshot_from
+from sealcluster.rules.operating_system import task_text
 
 SHORT = 12
 """Characters of the digest that people copy."""

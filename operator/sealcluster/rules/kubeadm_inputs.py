@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from sealcluster.api import duration
 from sealcluster.core.ports import CertificatePolicy, NodeIdentity
 from sealcluster.core.view import INITIALIZED, JOINED, RESET_JOB, ClusterView, HostView
-from sealcluster.phases.environment import host_env
 from sealcluster.render.kubeadm.components import choose_proxy_mode
 from sealcluster.render.kubeadm.documents import certificate_names, parse_documents, patches_directory
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments, NodeInputs, Taint, kubernetes_minor
+from sealcluster.rules.environment import host_env
 
 KUBEADM_FILE = "etc/kubeadm.yml"
 AUDIT_POLICY = "statics/audit-policy.yml"

@@ -14,11 +14,11 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.ops import File
 from sealcluster.core.view import ClusterView, HostView
-from sealcluster.phases.environment import application_env, host_env
 from sealcluster.render.cache import SizedCache
 from sealcluster.render.configs import ConfigChange, ConfigError, apply_config
 from sealcluster.render.gotemplate.budget import Budget
 from sealcluster.render.gotemplate.template import TemplateError, render
+from sealcluster.rules.environment import application_env, host_env
 
 TEMPLATE_SUFFIX = ".tmpl"
 GROUP_AND_OTHERS = 0o077

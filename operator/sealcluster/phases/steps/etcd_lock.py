@@ -7,30 +7,11 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 
 from sealcluster.core.digest import digest
-from sealcluster.core.errors import JobFailed
+from sealcluster.core.errors import JobFailed, TransientError
 from sealcluster.core.ops import EtcdMember, Job
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context
-from sealcluster.phases.host_removal import ETCD_JOB, member_of
-from sealcluster.phases.join import JOIN_TIMEOUT
-
-EXPIRY = JOIN_TIMEOUT + 60.0
-"""Seconds after which a change on an unreachable host has ended. The longest one, a join, is ended there after JOIN_TIMEOUT, and it began
-before the first failed observation. The rest is for delays."""
-
-
-def unreachable_holder(view: ClusterView) -> str:
-    """Name of an unreachable host that may still be changing etcd's members; empty: none.
-
-    That the Node of a joining host exists proves nothing: kubeadm creates the Node first and the etcd member later.
-    """
-    host = view.hosts.get(view.state.changing)
-    return host.name if host is not None and host.facts is None and host.unreachable_for < EXPIRY else ""
-
-
-def waiting_for_holder(name: str) -> str:
-    """What others wait for meanwhile."""
-    return f"{name} to answer, for at most {EXPIRY / 60:.0f} minutes: it may still be changing etcd's members"
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
 
 
 @contextlib.asynccontextmanager
@@ -57,3 +38,16 @@ async def remove_member(context: Context, view: ClusterView, host: HostView, *, 
     job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)
     async with etcd_lock(context, on):
         await context.executor.run(on, job, reason="EtcdUnhealthy")
+
+
+async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
+    """Before an etcd member is removed: shut out older operators on its host, and check that no join runs there.
+
+    An operator that was superseded a moment ago may have started a join after we observed the host.
+    """
+    if host.facts is None:
+        return
+    facts = await context.executor.hold(host.name)
+    busy = next((j.step for j in facts.jobs.values() if j.state == "running" and j.step in ETCD_JOBS), "") if facts else ""
+    if busy:
+        raise TransientError(f"removing an etcd member: {busy} runs on {host.name}", host=host.name, reason="EtcdUnhealthy")

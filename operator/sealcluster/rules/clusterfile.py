@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.core.view import ClusterView
-from sealcluster.phases.kubeadm_inputs import cluster_inputs, image_has_audit_policy, node_inputs
 from sealcluster.render.clusterfile.writer import (
     ClusterfileConfig,
     ClusterfileHost,
@@ -14,6 +13,7 @@ from sealcluster.render.clusterfile.writer import (
     render_clusterfile,
 )
 from sealcluster.render.kubeadm.documents import init_documents, join_template
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, image_has_audit_policy, node_inputs
 
 
 def clusterfile(view: ClusterView, *, ready: bool) -> str | None:

@@ -1,19 +1,12 @@
-"""What removing one host and deleting the cluster share: is the host ours, is it lost, how it is cleaned, what is left.
-
-Pure, except for functions with a `Context`."""
+"""What removing one host and deleting the cluster share: is the host ours, is it lost, what is left on it."""
 
 from __future__ import annotations
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
-from sealcluster.core import paths
-from sealcluster.core.digest import digest
-from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import EtcdMember
-from sealcluster.core.ops import CleanHost, Job
 from sealcluster.core.plan import ActionType, Problem
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import INITIALIZED, JOINED, ClusterView, HostView
-from sealcluster.phases.base import Context
 
 REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}")
 
@@ -25,8 +18,6 @@ PATIENCE = 3
 
 SHOWN = 10
 """Differences of a cleaned host that a message lists. The log has more."""
-MAX_DIFFERENCES = 16_000
-"""Characters of the list of differences that are kept."""
 
 
 def _acknowledgements(view: ClusterView) -> list[tuple[str, str]]:
@@ -100,40 +91,6 @@ def dead_members(view: ClusterView) -> tuple[HostView, ...]:
         for h in view.leaving
         if (acknowledged(view, h) if out_of_reach(h) else h.facts is not None and not ours(view, h)) and member_of(view, h) is not None
     )
-
-
-def running_job(host: HostView, *steps: str) -> str:
-    """Journal step of a job that runs on the host (one of `steps`, if any are given); empty: none."""
-    jobs = host.facts.jobs.values() if host.facts is not None else ()
-    return next((j.step for j in jobs if j.state == "running" and (not steps or j.step in steps)), "")
-
-
-async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
-    """Before an etcd member is removed: shut out older operators on its host, and check that no join runs there.
-
-    An operator that was superseded a moment ago may have started a join after we observed the host.
-    """
-    if host.facts is None:
-        return
-    facts = await context.executor.hold(host.name)
-    busy = next((j.step for j in facts.jobs.values() if j.state == "running" and j.step in ETCD_JOBS), "") if facts else ""
-    if busy:
-        raise TransientError(f"removing an etcd member: {busy} runs on {host.name}", host=host.name, reason="EtcdUnhealthy")
-
-
-def clean_job(view: ClusterView, host: HostView) -> Job:
-    """Undo everything on the host."""
-    entry = host.entry
-    names = (str(view.spec.registry.domain), str(view.spec.endpoint.domain), "lvscare.node.ip")
-    scripts, env = (entry.clean, dict(entry.clean_env)) if entry else ((), {})
-    op = CleanHost(paths.rootfs(view.name), scripts, env, names, subnets=(str(view.spec.network.pod_subnet),))
-    return Job(CLEAN_JOB, digest(view.state.cluster_id, host.name, "clean"), op, timeout=900)
-
-
-async def clean(context: Context, view: ClusterView, host: HostView) -> None:
-    """Clean the host. Changes that are not ours stay on it, and people read which."""
-    result = await context.executor.run(host.name, clean_job(view, host), reason="HostNotClean")
-    context.remember_differences(host.name, result.output[:MAX_DIFFERENCES].splitlines())
 
 
 def differences(view: ClusterView) -> dict[str, str]:

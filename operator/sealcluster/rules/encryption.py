@@ -5,8 +5,8 @@ from __future__ import annotations
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ops import File
 from sealcluster.core.view import ClusterView, HostView
-from sealcluster.phases.load_balancer import digest_of
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.rules.names import digest_of
 
 
 def encryption_files(view: ClusterView) -> tuple[File, ...]:

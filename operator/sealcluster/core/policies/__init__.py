@@ -1,1 +1,0 @@
-"""Judgements as ordered, pure checks over facts."""

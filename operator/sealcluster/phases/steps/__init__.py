@@ -1,0 +1,1 @@
+"""Effects that several phases share."""

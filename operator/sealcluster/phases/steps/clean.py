@@ -1,0 +1,28 @@
+"""Undo everything on a host that leaves the cluster."""
+
+from __future__ import annotations
+
+from sealcluster.core import paths
+from sealcluster.core.digest import digest
+from sealcluster.core.ops import CleanHost, Job
+from sealcluster.core.view import ClusterView, HostView
+from sealcluster.phases.base import Context
+from sealcluster.rules.host_removal import CLEAN_JOB
+
+MAX_DIFFERENCES = 16_000
+"""Characters of the list of differences that are kept."""
+
+
+def clean_job(view: ClusterView, host: HostView) -> Job:
+    """Undo everything on the host."""
+    entry = host.entry
+    names = (str(view.spec.registry.domain), str(view.spec.endpoint.domain), "lvscare.node.ip")
+    scripts, env = (entry.clean, dict(entry.clean_env)) if entry else ((), {})
+    op = CleanHost(paths.rootfs(view.name), scripts, env, names, subnets=(str(view.spec.network.pod_subnet),))
+    return Job(CLEAN_JOB, digest(view.state.cluster_id, host.name, "clean"), op, timeout=900)
+
+
+async def clean(context: Context, view: ClusterView, host: HostView) -> None:
+    """Clean the host. Changes that are not ours stay on it, and people read which."""
+    result = await context.executor.run(host.name, clean_job(view, host), reason="HostNotClean")
+    context.remember_differences(host.name, result.output[:MAX_DIFFERENCES].splitlines())

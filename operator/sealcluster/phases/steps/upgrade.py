@@ -1,0 +1,31 @@
+"""Run `kubeadm upgrade` on a host."""
+
+from __future__ import annotations
+
+from sealcluster.core import paths
+from sealcluster.core.images import ImageInfo, version_numbers
+from sealcluster.core.ops import Job, KubeadmUpgrade
+from sealcluster.core.view import ClusterView, HostView
+from sealcluster.phases.base import Context
+from sealcluster.rules.kubeadm_inputs import patches
+from sealcluster.rules.kubernetes_versions import UPGRADE_JOB, upgrade_digest
+
+TOOLS = "bin"
+"""Name of the part of a rootfs image that has kubeadm."""
+
+
+async def upgrade(context: Context, view: ClusterView, host: HostView, image: ImageInfo | None = None) -> None:
+    """Run `kubeadm upgrade`, with the kubeadm of the root file system or of a rootfs image that the host does not install."""
+    version = image.version if image is not None else view.version
+    parts = tuple(part.digest for part in image.parts if part.name == TOOLS) if image is not None else ()
+    identity = upgrade_digest(view, host, version)
+    if parts and not host.running(UPGRADE_JOB, identity):
+        missing = await context.executor.missing(host.name, parts)
+        await context.executor.send(host.name, [part for part in parts if part in missing], context.progress)
+    role = "control-plane" if host.is_control_plane else "worker"
+    others = [h for h in view.joined_control_plane if h.name != host.name]
+    upgraded = (h for h in others if h.done(UPGRADE_JOB, upgrade_digest(view, h, version)))
+    # Hosts that have returned to an earlier version since do not count.
+    first = host.is_control_plane and all(version_numbers(view.version_of(h)) < version_numbers(version) for h in upgraded)
+    op = KubeadmUpgrade(paths.rootfs(view.name), version, host.name, role, first=first, parts=parts, patches=patches(view, host))
+    await context.executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason="KubeadmUpgradeFailed")

@@ -1,0 +1,42 @@
+"""The images' own scripts: their jobs, and whether they have run on a host."""
+
+from __future__ import annotations
+
+from sealcluster.core import paths
+from sealcluster.core.ops import Job, RunScript
+from sealcluster.core.updates import FILES, INIT_SCRIPT
+from sealcluster.core.view import ClusterView, HostView
+from sealcluster.rules.environment import host_env
+
+CHECK, INIT_CRI, INIT = "check", "init-cri", INIT_SCRIPT
+"""Names of the images' scripts, and of the journal steps that they run as."""
+
+
+def bootstrapped(view: ClusterView, host: HostView) -> bool:
+    """True if the images' init scripts ran on the host."""
+    return bool(view.images_for(host)) and script_ran(view, host, INIT)
+
+
+def script_ran(view: ClusterView, host: HostView, script: str) -> bool:
+    """True if the script ran with the files that the host has. They change if the spec is edited before the host has joined."""
+    ran = host.facts is not None and host.done(script, view.updates.revision(host).script(script))
+    return ran and (view.joined(host) or (host.facts is not None and host.facts.after(script, FILES)))
+
+
+def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = False) -> Job:
+    """The job that runs an image's script the way its author expects."""
+    revision = view.updates.revision(host)
+    op = RunScript(
+        f"{paths.rootfs(view.name)}/scripts",
+        revision.scripts.get(name, f"{name}.sh"),
+        host_env(view, host),
+        joined=joined,
+        hardened=joined and view.state.hardened,
+        ports=reserved_ports(view),
+    )
+    return Job(name, revision.script(name), op, timeout=900)
+
+
+def reserved_ports(view: ClusterView) -> tuple[str, ...]:
+    """Ports that the cluster needs on its hosts: API server, registry, etcd, kubelet to scheduler (10248-10259), node ports."""
+    return (str(view.spec.endpoint.port), str(view.spec.registry.port), "2379-2381", "10248-10259", "30000-32767")

@@ -1,0 +1,13 @@
+"""Whether the cluster's registry holds all images."""
+
+from __future__ import annotations
+
+from sealcluster.core.digest import digest
+from sealcluster.core.view import ClusterView, HostView
+
+REGISTRY_JOB, PARTS_JOB, TREE_JOB = "registry", "registry-parts", "registry-tree"
+
+
+def tree_ready(view: ClusterView, host: HostView) -> bool:
+    """True if the registry on this host holds everything that the images bring."""
+    return bool(view.desired_images(host)) and not view.unresolved and host.done(TREE_JOB, digest(view.registry_tree.digest_source))

@@ -1,0 +1,58 @@
+"""When a control-plane host needs a snapshot of etcd."""
+
+from __future__ import annotations
+
+from sealcluster.api import SNAPSHOT_ANNOTATION, duration
+from sealcluster.core.digest import digest
+from sealcluster.core.plan import ActionType
+from sealcluster.core.updates import RETURNED
+from sealcluster.core.view import MAX_SKEW, ClusterView, HostView
+
+TAKE = ActionType("take", "take a snapshot of etcd")
+
+SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB = "etcd-snapshot", "etcd-snapshot-request", "etcd-snapshot-update"
+"""Journal steps. The digests of the last two tell which request was served, and before which update of the host the snapshot was taken."""
+SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB})
+QUIET = 3600.0
+"""Seconds after an operator has started in which it takes no scheduled snapshot. A short command never takes one."""
+DAY = 86400.0
+
+
+def healthy(host: HostView) -> bool:
+    """True if the etcd member on this host answers and is healthy."""
+    return host.facts is not None and host.facts.etcd is not None and host.facts.etcd.healthy
+
+
+def why_due(view: ClusterView, host: HostView) -> str:
+    """Why this host needs a snapshot now; empty: it needs none."""
+    if host.facts is None:
+        return ""
+    if any(job.state == "running" for step, job in host.facts.jobs.items() if step in SNAPSHOT_JOBS):
+        return "it is being taken"
+    if open_request(view, host):
+        return "it was requested"
+    if before_update(view, host):
+        return "the host is about to be updated"
+    interval = duration(view.spec.etcd.snapshots.interval).total_seconds()
+    if view.observed_for < min(interval, QUIET):
+        return ""
+    if not host.facts.snapshots:
+        return "there is none"
+    age = view.clock_of(host) - host.facts.snapshots[0].time
+    return "" if -MAX_SKEW <= age < interval else "the newest one is old"  # a time in the future comes from a clock that was wrong
+
+
+def open_request(view: ClusterView, host: HostView) -> str:
+    """Digest of a request that this host has not served yet; empty: none."""
+    request = view.annotations.get(SNAPSHOT_ANNOTATION, "")
+    return digest(request) if request and not host.done(REQUESTED_JOB, digest(request)) else ""
+
+
+def before_update(view: ClusterView, host: HostView) -> str:
+    """Digest of the update that a control-plane host waits for and has no new snapshot for yet; empty: none."""
+    if not host.is_control_plane or host.name not in view.updates.outdated or host.facts is None:
+        return ""
+    update, entry = digest("before", view.updates.revision(host).digest), host.facts.journal.get(UPDATE_JOB)
+    if not host.done(UPDATE_JOB, update) or entry is None or not host.facts.after(UPDATE_JOB, RETURNED):
+        return update
+    return "" if view.clock_of(host) - entry.time < DAY else update  # an update may wait for days, for example for its window

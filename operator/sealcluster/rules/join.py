@@ -1,0 +1,43 @@
+"""When a host may join, and whether it must be reset first."""
+
+from __future__ import annotations
+
+from sealcluster.core.view import JOINED, RESET_JOB, ClusterView, HostView
+from sealcluster.rules.certificates import closed_to_joins, distrustful
+from sealcluster.rules.names import JOIN_JOB, running_job
+from sealcluster.rules.removal_guards import outdated_until_replaced
+
+
+def must_reset(host: HostView) -> bool:
+    """True after a failed or interrupted attempt. A join that still runs is waited for instead."""
+    facts = host.facts
+    assert facts is not None
+    entry, job = facts.journal.get(JOIN_JOB), facts.jobs.get(JOIN_JOB)
+    if job is not None and job.state == "running":
+        return False
+    clean = facts.done(RESET_JOB) and facts.after(RESET_JOB, JOIN_JOB)
+    return entry is not None and entry.state in ("started", "failed") and not clean
+
+
+def waiting_for_cluster(view: ClusterView, host: HostView) -> str:
+    """What the cluster must finish or notice before this host can join; empty: nothing."""
+    if view.updates.outdated_control_plane:
+        return f"{view.updates.outdated_control_plane} to be updated"
+    replaced = next((h.name for h in outdated_until_replaced(view) if not view.failing(h)), "")
+    if replaced:
+        return f"{replaced} to be updated"
+    if closed_to_joins(view):
+        return "the former certificate authorities to end"
+    changing = distrustful(view)
+    if changing:
+        return f"{changing[0].name} to change its certificate authorities"
+    former = view.cluster.nodes.get(host.name)  # of a lost host, or of a failed join. kubeadm refuses the name while it is Ready
+    return "its former Node to become NotReady" if former is not None and former.ready else ""
+
+
+def may_be_joining(view: ClusterView, host: HostView) -> bool:
+    """True while a join runs on the host, or may run there out of our sight."""
+    if view.joined(host) or host.entry is None:
+        return False
+    ours = any(action.host == host.name and action.job == JOINED for action in view.running.values())
+    return ours or host.facts is None or bool(running_job(host, JOINED))

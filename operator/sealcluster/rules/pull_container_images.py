@@ -1,0 +1,36 @@
+"""Which container images a host needs, and whether it has pulled them."""
+
+from __future__ import annotations
+
+from sealcluster.core import paths
+from sealcluster.core.digest import digest
+from sealcluster.core.ops import PullImages
+from sealcluster.core.plan import ActionType, action_key
+from sealcluster.core.view import ClusterView, HostView
+from sealcluster.rules.load_balancer import EXTERNAL, balancer_image
+from sealcluster.rules.names import PULL_CONTAINER_IMAGES, digest_role
+
+PULL = ActionType("pull", "pull container images")
+PULL_JOB = "pull"
+
+
+def pull_op(view: ClusterView, host: HostView) -> PullImages:
+    """The pull of the container images that the role of the host needs."""
+    own_balancer = not host.is_control_plane and str(view.spec.endpoint.load_balancer) != EXTERNAL
+    extra = (balancer_image(view, host),) if own_balancer else ()
+    return PullImages(paths.rootfs(view.name), view.version, "control-plane" if host.is_control_plane else "worker", extra)
+
+
+def pull_digest(view: ClusterView, host: HostView) -> str:
+    """Identity of that pull."""
+    return digest(view.version, digest_role(host), *pull_op(view, host).images)
+
+
+def pulled(view: ClusterView, host: HostView) -> bool:
+    """True if the host has the container images of the spec's Kubernetes version."""
+    return host.done(PULL_JOB, pull_digest(view, host))
+
+
+def pulled_or_failed(view: ClusterView, host: HostView) -> bool:
+    """True if the host has its images, or failed to pull them: kubeadm then pulls what is missing."""
+    return host.done(PULL_JOB) or action_key(PULL_CONTAINER_IMAGES, host.name, PULL) in view.failures
