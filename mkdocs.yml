@@ -31,6 +31,7 @@ nav:
   - The operator: operator.md
   - Live page: ui.md
   - Operations: operations.md
+  - Disaster recovery: disaster-recovery.md
   - Upgrades and settings: upgrades.md
   - GitOps: gitops.md
   - Air gap: airgap.md
