@@ -77,7 +77,7 @@ test-e2e-core: $(STAMP)
 # Kubernetes is built before the tests that need it: beside other tests, a build would take half the computer.
 E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 tests/e2e
 e2e: $(STAMP) ## every end-to-end scenario on lab machines (hours), in several labs side by side: make e2e LABS=3
-	@$(LAB) images kubernetes:v1.34.4 >/dev/null
+	@$(LAB) images kubernetes >/dev/null
 	@failed=0; $(E2E) -m alone || failed=1; \
 	$(LAB) images 'kubernetes:*' >/dev/null; \
 	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone' || failed=1; exit $$failed

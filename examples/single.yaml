@@ -5,7 +5,7 @@ metadata:
   name: single
 spec:
   images:
-  - {name: kubernetes, ref: "10.66.0.1:5080/kubernetes:v1.34.4"}
+  - {name: kubernetes, ref: "10.66.0.1:5080/kubernetes:v1.34.3"}
   - {name: lab-cni, ref: "10.66.0.1:5080/lab-cni:v1"}
   - {name: hello, ref: "10.66.0.1:5080/hello:v1"}
   ssh:

@@ -25,9 +25,10 @@ from sealab import floor, paths, plane
 from sealab.critical_path import critical_path, lines, steps
 from sealab.machines import Lab, MachineSpec, take_down
 from sealab.registry import Registry, serve
+from sealab.versions import KUBERNETES, PREVIOUS
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-OLDER, VERSION = "v1.33.13", "v1.34.4"
+OLDER, VERSION = PREVIOUS, KUBERNETES
 IMAGES = (f"kubernetes:{VERSION}", "lab-cni:v1", "hello:v1")
 SCENARIOS = {"1": (1, 0), "1+2": (1, 2), "3+2": (3, 2), "upgrade 3+2": (3, 2)}
 STORE = paths.CACHE / "bench" / "store"

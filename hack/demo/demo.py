@@ -26,9 +26,10 @@ from sealab.errors import LabError
 from sealab.gobuild import binary
 from sealab.machines import Lab, MachineSpec, lab_names, take_down
 from sealab.registry import Registry, serve
+from sealab.versions import KUBERNETES
 
 NAME = "demo"
-IMAGES = ("kubernetes:v1.34.4", "lab-cni:v1", "hello:v1")
+IMAGES = (f"kubernetes:{KUBERNETES}", "lab-cni:v1", "hello:v1")
 HOME = paths.DATA / "demo-operator"
 LOG = HOME / "operator.log"
 MINUTES = 20

@@ -12,6 +12,7 @@ import yaml
 from labkit.product import LAB_KUBEADM
 from sealab.gobuild import binaries, binary
 from sealab.machines import MachineSpec
+from sealab.versions import KUBERNETES, PREVIOUS
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(4 * 3600)]
 
@@ -27,14 +28,14 @@ def images(version):
 
 
 def test_a_new_cluster_conforms(site):
-    version = "v1.34.4"
+    version = KUBERNETES
     here = site(3, images=images(version))
     here.apply(here.document(["m1"], ["m2", "m3"], images=images(version)))
     conforms(here, version)
 
 
 def test_a_cluster_that_was_upgraded_over_four_minor_versions_conforms(site):
-    before, *between, version = "v1.33.13", "v1.34.4", "v1.35.12", "v1.36.8", "v1.37.3"
+    before, *between, version = PREVIOUS, KUBERNETES, "v1.35.12", "v1.36.8", "v1.37.3"
     kubeadm = {**LAB_KUBEADM, "kubelet": {**LAB_KUBEADM["kubelet"], "failCgroupV1": False}}
     first = MachineSpec("m1", disk_gib=12)  # its registry has the container images of all versions
     here = site(first, 2, images=(*(f"kubernetes:{other}" for other in (before, *between)), *images(version)))

@@ -9,6 +9,7 @@ import yaml
 
 from labkit.cluster import Cluster
 from labkit.product import wait_for
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 
@@ -64,7 +65,7 @@ def published(here):
 def test_certificates_of_minutes_never_run_out(managed):
     here = managed(3)
     machines = here.site.lab.machines
-    document = here.site.document(["m1", "m2", "m3"], [], images=("kubernetes:v1.34.4", "lab-cni:v1"))
+    document = here.site.document(["m1", "m2", "m3"], [], images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1"))
     document["spec"]["certificates"] = {"validity": f"{LIFE // MINUTES}m"}
     here.apply(document)
     here.ready()

@@ -9,6 +9,7 @@ import pytest
 from labkit.cleanliness import Intended, assert_clean, picture
 from labkit.product import wait_for
 from labkit.traffic import ApiClient
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 
@@ -126,7 +127,7 @@ def test_the_control_planes_address_outlives_each_of_its_hosts(managed, fault):
     machines = here.site.lab.machines
     first, second = unused(machines["m1"], 200), unused(machines["m1"], 201)
     before = {name: picture(machine) for name, machine in machines.items()}
-    document = here.site.document(["m1", "m2", "m3"], [], images=("kubernetes:v1.34.4", "lab-cni:v1"), endpoint={"address": first})
+    document = here.site.document(["m1", "m2", "m3"], [], images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1"), endpoint={"address": first})
     here.apply(document)
     here.ready()
     assert published(here) == {f"https://{first}:6443"}

@@ -11,6 +11,7 @@ from labkit.cleanliness import assert_clean, picture
 from labkit.cluster import Cluster
 from labkit.product import wait_for
 from labkit.tinyimage import add_tiny
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
@@ -76,7 +77,9 @@ def sent_by_the_registry(machine):
     return int(machine.exec("iptables -t raw -L OUTPUT 1 -n -v -x").stdout.split()[1])
 
 
-@pytest.mark.parametrize(("rootfs", "running"), [("rough:v1.34.4", False), ("kubernetes:v1.34.4", True)], ids=["new", "running"])
+@pytest.mark.parametrize(
+    ("rootfs", "running"), [(f"rough:{KUBERNETES}", False), (f"kubernetes:{KUBERNETES}", True)], ids=["new", "running"]
+)
 def test_five_new_workers_get_files_and_container_images_from_one_another(site, rootfs, running):
     images, workers = (rootfs, "lab-cni:v1"), [f"m{n}" for n in range(2, 7)]
     here = site(6, images=images)

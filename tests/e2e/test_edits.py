@@ -5,6 +5,7 @@ import pytest
 from labkit.cluster import Cluster
 from labkit.product import commands, wait_for
 from sealab.errors import LabError
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
@@ -18,7 +19,7 @@ def names_in_certificate(machine):
 def test_labels_taints_certificate_names_and_applications_change_in_place(managed):
     here = managed(2)
     machines = here.site.lab.machines
-    first = here.site.document(["m1"], ["m2"], images=("kubernetes:v1.34.4", "lab-cni:v1"))
+    first = here.site.document(["m1"], ["m2"], images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1"))
     here.apply(first)
     here.ready()
     cluster: Cluster = here.cluster()

@@ -8,12 +8,13 @@ from labkit.chart import CHART, NAMESPACE, helm
 from labkit.cluster import Cluster
 from labkit.management import MASQUERADE, Management
 from labkit.product import journal, wait_for
+from sealab.versions import KUBERNETES
 from sealimage.build import build, version
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 REPOSITORY = "registry.example/sealcluster-operator"
-CLUSTER_IMAGES = ("kubernetes:v1.34.4", "lab-cni:v1")
+CLUSTER_IMAGES = (f"kubernetes:{KUBERNETES}", "lab-cni:v1")
 
 
 def release(here, verb, *words):

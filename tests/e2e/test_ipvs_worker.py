@@ -7,6 +7,7 @@ import pytest
 from labkit.product import wait_for
 from sealab import faults
 from sealab.machines import Machine, MachineSpec
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
@@ -49,7 +50,7 @@ def test_the_virtual_address_balances_over_the_masters_and_follows_when_one_dies
     lab = here.site.lab
     worker = lab.machines["v1"]
     masters = {lab.machines[name].address for name in ("m1", "m2", "m3")}
-    here.apply(here.site.document(["m1", "m2", "m3"], ["v1"], images=("kubernetes:v1.34.4", "lab-cni:v1")))
+    here.apply(here.site.document(["m1", "m2", "m3"], ["v1"], images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1")))
     here.ready(seconds=1200)
     assert here.cluster().ready_nodes() == {"m1", "m2", "m3", "v1"}
     assert worker.exec("ls /etc/kubernetes/manifests").stdout.decode().split() == ["kube-sealos-lvscare.yaml"]

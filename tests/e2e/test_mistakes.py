@@ -7,10 +7,11 @@ import pytest
 
 from labkit.cleanliness import assert_clean, picture
 from labkit.product import wait_for
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200), pytest.mark.xdist_group("mistakes")]
 
-IMAGES = ("rough:v1.34.4", "lab-cni:v1", "hello:v1")
+IMAGES = (f"rough:{KUBERNETES}", "lab-cni:v1", "hello:v1")
 
 HOLD = "import socket, time; s = socket.socket(); s.bind(('', {port})); s.connect(('{address}', 22)); time.sleep(3600)"
 """An outgoing connection that has got a port of the cluster."""

@@ -9,6 +9,7 @@ from labkit.manifests import ROOT
 from labkit.product import LAB_KUBEADM
 from sealab.command import run
 from sealab.gobuild import binary
+from sealab.versions import KUBERNETES
 from sealimage.build import version
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(5400)]
@@ -26,7 +27,7 @@ def shown(beginning, *changes):
 
 
 def test_the_quickstart_makes_a_cluster_from_a_release(site):
-    here = site(2, images=("kubernetes:v1.34.4", "lab-cni:v1"))
+    here = site(2, images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1"))
     desk, target = here.lab.machines.values()
     registry = ("registry.example", here.registry.address)
     insecure = ("--key", f"--insecure-registry {here.registry.address} --key")

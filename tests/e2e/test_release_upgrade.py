@@ -13,6 +13,7 @@ from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
 from labkit.releases import earlier, make
 from sealab.paths import APT, locked
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(5400)]
 
@@ -38,7 +39,7 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
         make(before, tmp_path / "release-before", "--registry", f"http://{registry}/before")
     make(ROOT, tmp_path / "release", "--registry", f"http://{registry}")
 
-    here.apply(here.document(["m1"], name="mgmt", images=("kubernetes:v1.34.4", "lab-cni:v1")))
+    here.apply(here.document(["m1"], name="mgmt", images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1")))
     reach_registry(m1, registry)
     management = Management(here.kubeconfig("mgmt"))
 
@@ -60,7 +61,7 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
 
     run_helm("install", f"{registry}/before", "--plain-http", f"--set=operator.insecureRegistries={{{registry}}}")
     login = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "lab-ssh"}, "stringData": {"ssh-privatekey": here.key.read_text()}}
-    shop = here.document(["m2"], name="shop", images=("kubernetes:v1.34.4", "lab-cni:v1"))
+    shop = here.document(["m2"], name="shop", images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1"))
     for document in (login, shop):
         management.cluster.kubectl("apply", "-f", "-", stdin=json.dumps(document))
     wait_for("the earlier release to make a cluster", settled, 900)

@@ -7,6 +7,7 @@ import pytest
 from labkit.cluster import Cluster
 from labkit.product import wait_for
 from labkit.traffic import ApiClient
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3000)]
 
@@ -34,7 +35,7 @@ def test_new_authorities_under_load(managed, tmp_path):
     here = managed(4)
     machines = here.site.lab.machines
     masters = [machines[name] for name in ("m1", "m2", "m3")]
-    here.apply(here.site.document(["m1", "m2", "m3"], ["m4"], images=("kubernetes:v1.34.4", "lab-cni:v1")))
+    here.apply(here.site.document(["m1", "m2", "m3"], ["m4"], images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1")))
     here.ready(seconds=1500)
     old = here.cluster()
     before = restarts(old)

@@ -10,10 +10,11 @@ from labkit.cluster import Cluster
 from labkit.product import LAB_KUBEADM, wait_for
 from labkit.traffic import ApiClient, ServiceClient
 from sealab.machines import MachineSpec
+from sealab.versions import KUBERNETES, PREVIOUS
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]  # all versions but v1.34.4 may have to be built first
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]  # all versions but the default may have to be built first
 
-OLD, NEW, FAR = "v1.33.13", "v1.34.4", "v1.37.3"
+OLD, NEW, FAR = PREVIOUS, KUBERNETES, "v1.37.3"
 BETWEEN = (NEW, "v1.35.12", "v1.36.8")
 OTHERS = ("lab-cni:v1", "hello:v1")
 KILLS = 10

@@ -205,7 +205,7 @@ async def test_certificates_with_the_real_kubeadm(lab, hosts, tmp_path):
     root = "/var/lib/sealos/data/certs/rootfs"
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
-        archive.add(binary("kubeadm", "v1.34.4"), "bin/kubeadm")
+        archive.add(binary("kubeadm"), "bin/kubeadm")
     digest = hashlib.sha256(buffer.getvalue()).hexdigest()
     (tmp_path / "part").write_bytes(buffer.getvalue())
     port = await claimed(hosts, machine)

@@ -11,6 +11,7 @@ import yaml
 
 from integration.kubeadm_control_plane import ControlPlane
 from sealab.gobuild import binary
+from sealab.versions import KUBERNETES, PREVIOUS
 from sealcluster.core.ops import DISCOVERY_FILE
 from sealcluster.core.ports import PKI, NodeIdentity
 from sealcluster.pki.bundle import create_pki
@@ -32,10 +33,10 @@ VALIDITY = timedelta(days=3650)
 @pytest.fixture(scope="session")
 def kubeadm() -> Path:
     """The lab's default kubeadm, built when it is not in the cache."""
-    return binary("kubeadm", "v1.34.4")
+    return binary("kubeadm")
 
 
-@pytest.fixture(params=["v1.34.4", "v1.33.13"], scope="session")
+@pytest.fixture(params=[KUBERNETES, PREVIOUS], scope="session")
 def any_kubeadm(request) -> tuple[Path, str]:
     """(path, version) of each kubeadm, built when it is not in the cache."""
     return binary("kubeadm", request.param), request.param
@@ -67,7 +68,7 @@ def test_our_upgrade_of_a_users_v1beta3_document_is_kubeadms_own(kubeadm, tmp_pa
     """Rendered for v1.30 and migrated by kubeadm, or rendered for v1.34 at once: the same configuration."""
     old, new = tmp_path / "old.yaml", tmp_path / "new.yaml"
     text = render_init(cluster(30, user_documents=USER), NODE)
-    old.write_text(text.replace("v1.30.4", "v1.34.4"))
+    old.write_text(text.replace("v1.30.4", KUBERNETES))
     done = run(kubeadm, "config", "migrate", "--old-config", old, "--new-config", new)
     assert done.returncode == 0, done.stderr
     migrated = {document["kind"]: document for document in yaml.safe_load_all(new.read_text())}
@@ -212,7 +213,7 @@ def test_kubeadm_refuses_a_certificate_of_another_ca(kubeadm, tmp_path):
     """The test above can fail: kubeadm looks at what it finds."""
     now = datetime.now(UTC)
     pki, other = (create_pki(now, VALIDITY, KeyAlgorithm.ECDSA_P256) for _ in range(2))
-    master = Master(kubeadm, tmp_path / "kubernetes", ClusterInputs("v1.34.4", ("10.0.0.11",)), NODE)
+    master = Master(kubeadm, tmp_path / "kubernetes", ClusterInputs(KUBERNETES, ("10.0.0.11",)), NODE)
     master.prepare(pki.pairs())
     leaf = master.leaves(34)[0]
     master.install(leaf, pki.ca.certificate_pem, sign((master.root / csr_path(leaf)).read_text(), leaf, other.ca, VALIDITY, now))

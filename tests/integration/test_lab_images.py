@@ -17,6 +17,7 @@ from sealab.clusterimage.unpack import config, render, unpack
 from sealab.gobuild import binary
 from sealab.machines.layout import Layout
 from sealab.registry import Registry, serve
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
@@ -24,23 +25,23 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 @pytest.fixture(scope="module")
 def unpacked(cluster_image: ClusterImages, tmp_path_factory: pytest.TempPathFactory) -> Path:
     target = tmp_path_factory.mktemp("image") / "kubernetes"
-    unpack(cluster_image("kubernetes", "v1.34.4"), target)
+    unpack(cluster_image("kubernetes", KUBERNETES), target)
     return target
 
 
 def test_it_has_the_rootfs_format(cluster_image: ClusterImages, unpacked: Path) -> None:
-    read = config(cluster_image("kubernetes", "v1.34.4"))
+    read = config(cluster_image("kubernetes", KUBERNETES))
     assert {path.name for path in unpacked.iterdir()} == {"bin", "cri", "etc", "opt", "registry", "scripts", "statics"}
     assert {"kubeadm", "kubelet", "kubectl", "crictl", "conntrack"} == {path.name for path in (unpacked / "bin").iterdir()}
     assert read["labels"]["sealos.io.type"] == "rootfs"
-    assert read["labels"]["version"] == "v1.34.4"
+    assert read["labels"]["version"] == KUBERNETES
     assert read["env"]["sandboxImage"].startswith("pause:3.")
     assert (unpacked / "scripts" / "init.sh").stat().st_mode & 0o777 == 0o755
 
 
 def test_its_registry_holds_all_that_kubeadm_wants(unpacked: Path) -> None:
     shown = subprocess.run(
-        [binary("kubeadm", "v1.34.4"), "config", "images", "list", "--kubernetes-version", "v1.34.4"],
+        [binary("kubeadm", KUBERNETES), "config", "images", "list", "--kubernetes-version", KUBERNETES],
         capture_output=True,
         text=True,
         check=True,
@@ -62,7 +63,7 @@ def test_its_templates_render_for_the_lab_and_for_real_machines(
 ) -> None:
     shutil.copytree(unpacked / "etc", tmp_path / "etc")
     env = {
-        **config(cluster_image("kubernetes", "v1.34.4"))["env"],
+        **config(cluster_image("kubernetes", KUBERNETES))["env"],
         "SEALAB": switch,
         "registryPassword": "s3cret",
         "criSnapshotter": "native",

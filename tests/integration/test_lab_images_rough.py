@@ -5,10 +5,11 @@ import pytest
 from labkit.by_hand import ByHand
 from labkit.images import ClusterImages
 from labkit.machines import Machines
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
-PULL = "for i in $(kubeadm config images list --kubernetes-version v1.34.4); do crictl pull sealos.hub:5000/${i#*/}; done"
+PULL = f"for i in $(kubeadm config images list --kubernetes-version {KUBERNETES}); do crictl pull sealos.hub:5000/${{i#*/}}; done"
 
 
 def test_a_cluster_from_rough_and_its_strictness(machines: Machines, cluster_image: ClusterImages) -> None:

@@ -8,6 +8,7 @@ import pytest
 from labkit.by_hand import ByHand
 from labkit.images import ClusterImages
 from labkit.machines import Machines
+from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
@@ -18,7 +19,7 @@ TRACES += " /etc/kubernetes /var/lib/etcd /etc/registry /var/lib/registry /opt/c
 @pytest.fixture(scope="module")
 def hand(module_machines: Machines, cluster_image: ClusterImages) -> Iterator[ByHand]:
     """Provides a cluster of one machine."""
-    hand = ByHand.put(module_machines(1).machines["m1"], cluster_image("kubernetes", "v1.34.4"))
+    hand = ByHand.put(module_machines(1).machines["m1"], cluster_image("kubernetes", KUBERNETES))
     for application in ("lab-cni", "hello"):
         hand.add(cluster_image(application))
     hand.bootstrap()

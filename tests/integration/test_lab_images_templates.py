@@ -7,13 +7,14 @@ import pytest
 from sealab.clusterimage import kubernetes, rough
 from sealab.clusterimage.unpack import render as render_with_go
 from sealab.paths import SOURCE
+from sealab.versions import KUBERNETES
 from sealcluster.render.gotemplate.template import render
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 IMAGES = SOURCE / "images"
 TEMPLATES = sorted(IMAGES.glob("*/*/*.tmpl"))
-BUILTIN = {"SEALOS_SYS_KUBE_VERSION": "v1.34.4", "SEALOS_SYS_RUN_MODE": "master,registry"}
+BUILTIN = {"SEALOS_SYS_KUBE_VERSION": KUBERNETES, "SEALOS_SYS_RUN_MODE": "master,registry"}
 VARIANTS = {
     "plain": {},
     "worker": {"SEALOS_SYS_RUN_MODE": "node", "SEALAB": "0", "disableApparmor": "true"},
@@ -26,7 +27,7 @@ VARIANTS = {
 @pytest.mark.parametrize("template", TEMPLATES, ids=lambda path: str(path.relative_to(IMAGES)))
 def test_rendered_alike(template: Path, variant: str, tmp_path: Path) -> None:
     settings = rough.settings if template.is_relative_to(IMAGES / "rough") else kubernetes.settings
-    env = {**settings("v1.34.4").env, **BUILTIN, **VARIANTS[variant]}
+    env = {**settings(KUBERNETES).env, **BUILTIN, **VARIANTS[variant]}
     (tmp_path / "etc").mkdir()
     (tmp_path / "etc" / template.name).write_text(template.read_text())
     render_with_go(tmp_path, env)

@@ -20,10 +20,11 @@ from sealab.oci.images import INDEX
 from sealab.paths import CACHE, SOURCE, locked
 from sealab.registry import Registry
 from sealab.requirements import install
+from sealab.versions import KUBERNETES
 from sealimage.build import for_architecture
 
 ARCH = "arm64"
-VERSION = "v1.34.4"
+VERSION = KUBERNETES
 
 _RUNTIME = ("containerd", "runc", "conntrack")
 _NETWORK = ("iptables", "nftables", "conntrack", "ipset", "kmod", "ipvsadm")

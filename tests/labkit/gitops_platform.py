@@ -15,10 +15,11 @@ from labkit.manifests import ROOT
 from labkit.product import Managed, wait_for
 from sealab.argocd import NAMESPACE, ArgoCD
 from sealab.argocd.git import Repository
+from sealab.versions import KUBERNETES
 
 PACK = ROOT / "examples" / "argocd"
 APPLICATIONS = f"/apis/argoproj.io/v1alpha1/namespaces/{NAMESPACE}/applications"
-IMAGES = ("kubernetes:v1.34.4", "lab-cni:v1")
+IMAGES = (f"kubernetes:{KUBERNETES}", "lab-cni:v1")
 
 
 def example(name: str) -> Object:

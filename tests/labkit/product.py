@@ -22,8 +22,9 @@ from labkit.contract import check_status
 from labkit.operator_process import Operator
 from sealab.machines import Lab, Machine, MachineSpec
 from sealab.registry import Registry, serve
+from sealab.versions import KUBERNETES
 
-IMAGES = ("kubernetes:v1.34.4", "lab-cni:v1", "hello:v1")
+IMAGES = (f"kubernetes:{KUBERNETES}", "lab-cni:v1", "hello:v1")
 LAB_KUBEADM = {
     "kubelet": {"failSwapOn": False, "featureGates": {"KubeletInUserNamespace": True}},
     "kubeProxy": {"conntrack": {"maxPerCore": 0, "min": 0, "tcpEstablishedTimeout": "0s", "tcpCloseWaitTimeout": "0s"}},

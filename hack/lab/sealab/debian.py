@@ -72,6 +72,15 @@ def with_libraries(root: Path, programs: Iterable[str]) -> Iterator[Entry]:
         yield Entry(str(place), source=path.resolve(), mode=0o755)
 
 
+def libc() -> Iterator[Entry]:
+    """Yields layer entries for the loader and for the parts of the C library that dynamically linked Go programs load."""
+    folder = unpacked(["libc6"]) / "lib/x86_64-linux-gnu"
+    yield from (Entry(name, link=f"usr/{name}") for name in ("lib", "lib64"))
+    yield Entry(f"usr/{LOADER}", source=folder / Path(LOADER).name, mode=0o755)
+    for name in ("libc.so.6", "libdl.so.2", "libpthread.so.0", "libresolv.so.2"):
+        yield Entry(f"usr/lib/x86_64-linux-gnu/{name}", source=folder / name, mode=0o755)
+
+
 def _policy(packages: Sequence[str]) -> dict[str, str]:
     shown = subprocess.run(
         ["apt-cache", "policy", *packages], check=True, capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"}

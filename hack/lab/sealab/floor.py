@@ -18,6 +18,7 @@ from sealab.errors import LabError
 from sealab.gobuild import binary
 from sealab.machines import Lab, Machine
 from sealab.paths import CACHE, SOURCE
+from sealab.versions import KUBERNETES
 
 _SCRIPTS = SOURCE / "floor"
 _TIMEOUT = 1800.0
@@ -49,7 +50,7 @@ def busy_seconds() -> float:
     return (sum(times) - idle - waiting_for_disks) / os.sysconf("SC_CLK_TCK")
 
 
-def run(lab: Lab, masters: Sequence[str], workers: Sequence[str], version: str = "v1.34.4") -> Floor:
+def run(lab: Lab, masters: Sequence[str], workers: Sequence[str], version: str = KUBERNETES) -> Floor:
     """Creates a cluster from bare machines of the lab (by name). Raises LabError with the script's stderr if it fails."""
     return _measure("floor.sh", lab, masters, workers, version, _APPLICATIONS)
 

@@ -1,6 +1,6 @@
 """A registry with cluster images on a lab's bridge. Taking the lab down also removes the registry.
 
-registry = serve(lab, address, ["kubernetes:v1.34.4", "lab-cni"])   ->   image refs are `10.66.0.1:5080/kubernetes:v1.34.4`
+registry = serve(lab, address, ["kubernetes:v1.34.3", "lab-cni"])   ->   image refs are `10.66.0.1:5080/kubernetes:v1.34.3`
 """
 
 import contextlib
@@ -47,7 +47,7 @@ class Registry:
     root: Path
 
     def ref(self, image: str) -> str:
-        """Returns the full reference of an image, e.g. of `kubernetes:v1.34.4`."""
+        """Returns the full reference of an image, e.g. of `kubernetes:v1.34.3`."""
         return f"{self.address}/{image}"
 
     def add(self, image: ClusterImage) -> str:

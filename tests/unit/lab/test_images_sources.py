@@ -11,6 +11,7 @@ from sealab.clusterimage import build, known, kubernetes, rough
 from sealab.errors import LabError
 from sealab.gobuild import build_key, recipe_of
 from sealab.paths import SOURCE
+from sealab.versions import KUBERNETES, PREVIOUS
 
 IMAGES = SOURCE / "images"
 SCRIPTS = sorted([*IMAGES.glob("*/scripts/*.sh"), SOURCE / "floor" / "floor.sh"])
@@ -27,7 +28,7 @@ def test_scripts_pass_shellcheck(script: Path) -> None:
 
 
 def test_labels_name_scripts_that_exist() -> None:
-    pair = ("kubernetes", kubernetes.labels("v1.34.4")), ("rough", rough.settings("v1.34.4").labels)
+    pair = ("kubernetes", kubernetes.labels(KUBERNETES)), ("rough", rough.settings(KUBERNETES).labels)
     for name, labels in pair:
         for key in ("check", "init", "clean", "init-cri", "clean-cri", "init-registry", "clean-registry"):
             script = labels.get(key, "init.sh").split()[0]
@@ -45,8 +46,8 @@ def test_only_the_switch_brings_the_labs_peculiarities() -> None:
 
 
 def test_an_unknown_image_is_refused_with_what_there_is() -> None:
-    versions = ("v1.34.4", "v1.33.13", "v1.35.12", "v1.36.8", "v1.37.3")
-    listed = ", ".join([*(f"kubernetes:{version}" for version in versions), "rough:v1.34.4"])
+    versions = (KUBERNETES, PREVIOUS, "v1.35.12", "v1.36.8", "v1.37.3")
+    listed = ", ".join([*(f"kubernetes:{version}" for version in versions), f"rough:{KUBERNETES}"])
     with pytest.raises(LabError, match=re.escape(listed)):
         build("kubernetes", "v1.0.0")
     assert "lab-cni:v1" in known()
@@ -58,5 +59,5 @@ def test_an_unknown_command_is_refused() -> None:
 
 
 def test_the_key_of_a_build_is_stable_and_per_version() -> None:
-    keys = [build_key(recipe_of(["kubelet"], version)) for version in ("v1.34.4", "v1.33.13", "v1.34.4")]
+    keys = [build_key(recipe_of(["kubelet"], version)) for version in (KUBERNETES, "v1.33.13", KUBERNETES)]
     assert keys[0] == keys[2] != keys[1]

@@ -9,18 +9,20 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from sealab.debian import installed, versions, with_libraries
+from sealab import conda
+from sealab.debian import installed, libc, versions, with_libraries
 from sealab.errors import LabError
 from sealab.gobuild import binaries, binary
-from sealab.oci import Blobs, Entry, Image, Settings, image, layer, tree
+from sealab.oci import Blobs, Entry, Image, Layer, Settings, image, layer, tree
 from sealab.paths import SOURCE
+from sealab.versions import minor
 
 COMPRESSION = "zstd"
 """Compression of container images' layers. Measured CPU time and transfer size when containerd pulls kubeadm's images:
 zstd 3.0 s and 137 MB, uncompressed 2.9 s and 490 MB, gzip 4.9 s."""
 
-_ETCD_37_MINOR = 37
-"""First minor version of Kubernetes whose kubeadm asks for etcd 3.7."""
+_ETCD = {37: "v3.7.0", 34: "v3.6.5", 0: "v3.5.21"}
+"""First minor version of Kubernetes whose kubeadm asks for a series of etcd -> the lab's build of that series."""
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -107,16 +109,22 @@ def pause_version(version: str) -> str:
 def _component(name: str) -> Callable[[Blobs, str], Image]:
     def make(blobs: Blobs, version: str) -> Image:
         program = Entry(f"usr/local/bin/{name}", source=binary(name, version), mode=0o755)
-        return _image(blobs, [program], Settings(env={"PATH": _PATH}, entrypoint=(f"/usr/local/bin/{name}",)))
+        layers = [*_libc(blobs, version), layer(blobs, [program], COMPRESSION)]
+        return image(blobs, layers, Settings(env={"PATH": _PATH}, entrypoint=(f"/usr/local/bin/{name}",)))
 
     return make
+
+
+def _libc(blobs: Blobs, version: str) -> list[Layer]:
+    """Returns the layer that conda-forge's programs need. The lab's own builds are static."""
+    return [layer(blobs, libc(), COMPRESSION)] if conda.offers(["kube-apiserver"], version) else []
 
 
 def _kube_proxy(blobs: Blobs, version: str) -> Image:
     root = installed(_PROXY_PACKAGES)
     base = layer(blobs, _proxy_base(root), COMPRESSION)
     program = layer(blobs, [Entry("usr/local/bin/kube-proxy", source=binary("kube-proxy", version), mode=0o755)], COMPRESSION)
-    return image(blobs, [base, program], Settings(env={"PATH": _PATH}))
+    return image(blobs, [*_libc(blobs, version), base, program], Settings(env={"PATH": _PATH}))
 
 
 def _proxy_base(root: Path) -> Iterator[Entry]:
@@ -131,12 +139,7 @@ def _proxy_base(root: Path) -> Iterator[Entry]:
 
 def etcd_version(version: str) -> str:
     """Returns the version of etcd for this version of Kubernetes."""
-    return "v3.7.0" if minor(version) >= _ETCD_37_MINOR else "v3.6.5"
-
-
-def minor(version: str) -> int:
-    """Returns Kubernetes' minor version as a number: 37 for v1.37.3."""
-    return int(version.split(".")[1])
+    return next(etcd for first, etcd in _ETCD.items() if minor(version) >= first)
 
 
 def _etcd(blobs: Blobs, version: str) -> Image:

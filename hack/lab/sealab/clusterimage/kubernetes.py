@@ -9,9 +9,10 @@ from pathlib import Path
 
 from sealab.clusterimage import containers
 from sealab.debian import unpacked, versions
-from sealab.gobuild import binaries, binary, build_key, recipe_of
+from sealab.gobuild import binaries, binary, origin
 from sealab.oci import Blobs, Entry, Image, Layer, Settings, layer, tree, write_registry
 from sealab.paths import SOURCE
+from sealab.versions import minor
 
 RUNTIME = ("containerd", "runc", "docker-registry")
 _LIBRARIES = ("libseccomp2", "libnetfilter-conntrack3", "libmnl0", "libnfnetlink0")
@@ -27,9 +28,9 @@ _KUBERNETES = (*_NODE_PROGRAMS, "kube-apiserver", "kube-controller-manager", "ku
 
 def inputs(version: str) -> list[str]:
     """Returns the image's inputs except its source files: build keys and package versions."""
-    built = [recipe_of(_KUBERNETES, version), recipe_of(["etcd"], containers.etcd_version(version))]
-    built += [recipe_of([name]) for name in ("coredns", "crictl", *(["containerd"] if _containerd_2(version) else []))]
-    return [version, *(build_key(recipe) for recipe in built), str(sorted(versions(tuple(sorted(_PACKAGES))).items()))]
+    built = [origin("kubelet", version), origin("etcd", containers.etcd_version(version))]
+    built += [origin(name) for name in ("coredns", "crictl", *(["containerd"] if _containerd_2(version) else []))]
+    return [version, *built, str(sorted(versions(tuple(sorted(_PACKAGES))).items()))]
 
 
 def layers(blobs: Blobs, scratch: Path, version: str) -> list[Layer]:
@@ -112,7 +113,7 @@ def libraries() -> Iterator[Entry]:
 
 def _containerd_2(version: str) -> bool:
     """Debian's containerd is 1.6. Kubernetes v1.36 and later want 2.x."""
-    return containers.minor(version) >= _CONTAINERD_2_MINOR
+    return minor(version) >= _CONTAINERD_2_MINOR
 
 
 def _cri(version: str) -> Iterator[Entry]:

@@ -4,8 +4,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from sealab import conda
 from sealab.clusterimage import application, conformance, kubernetes, rough
 from sealab.oci import Blobs, Layer, Settings
+from sealab.versions import KUBERNETES, NEWER, PREVIOUS
 
 
 @dataclass(frozen=True)
@@ -34,6 +36,17 @@ def _kubernetes(version: str) -> Recipe:
     )
 
 
+def _rough(version: str) -> Recipe:
+    return Recipe(
+        name="rough",
+        version=version,
+        sources=("rough", "pause"),
+        inputs=lambda: rough.inputs(version),
+        layers=lambda blobs, scratch: rough.layers(blobs, scratch, version),
+        settings=lambda: rough.settings(version),
+    )
+
+
 def _conformance(version: str) -> Recipe:
     return Recipe(
         name="conformance",
@@ -46,19 +59,8 @@ def _conformance(version: str) -> Recipe:
 
 
 RECIPES: tuple[Recipe, ...] = (
-    _kubernetes("v1.34.4"),
-    _kubernetes("v1.33.13"),
-    _kubernetes("v1.35.12"),
-    _kubernetes("v1.36.8"),
-    _kubernetes("v1.37.3"),
-    Recipe(
-        name="rough",
-        version="v1.34.4",
-        sources=("rough", "pause"),
-        inputs=lambda: rough.inputs("v1.34.4"),
-        layers=lambda blobs, scratch: rough.layers(blobs, scratch, "v1.34.4"),
-        settings=lambda: rough.settings("v1.34.4"),
-    ),
+    *(_kubernetes(version) for version in (KUBERNETES, PREVIOUS, *NEWER)),
+    *(_rough(version) for version in (conda.KUBERNETES if conda.available() else [KUBERNETES])),
     Recipe(
         name="lab-cni",
         version="v1",
@@ -75,6 +77,6 @@ RECIPES: tuple[Recipe, ...] = (
         layers=application.hello_layers,
         settings=application.hello_settings,
     ),
-    _conformance("v1.34.4"),
+    _conformance(KUBERNETES),
     _conformance("v1.37.3"),
 )

@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
+from sealab import conda
 from sealab.command import progress
 from sealab.errors import LabError
 from sealab.gobuild.recipes import RECIPES, Recipe
@@ -24,7 +25,7 @@ _TEST = ".test"
 
 
 def binary(name: str, version: str | None = None, arch: str = "") -> Path:
-    """Returns the path of a command, e.g. `binary("kubelet", "v1.34.4")`. Without a version: the lab's default. Without `arch`: for this host.
+    """Returns the path of a command, e.g. `binary("kubelet", "v1.34.3")`. Without a version: the lab's default. Without `arch`: for this host.
 
     Builds the command if the cache lacks it (minutes with cold caches). Parallel callers build it once.
     """
@@ -34,9 +35,11 @@ def binary(name: str, version: str | None = None, arch: str = "") -> Path:
 def binaries(names: Iterable[str], version: str | None = None, arch: str = "") -> dict[str, Path]:
     """Returns the paths of several commands of one module. One `go build` builds all missing ones.
 
-    Raises LabError if no recipe has all of them, or if the build fails.
+    What conda-forge has comes from there. Raises LabError if no recipe has all of them, or if the build fails.
     """
     wanted = list(dict.fromkeys(names))
+    if not arch and conda.offers(wanted, version):
+        return {name: conda.program(name, version) for name in wanted}
     recipe = recipe_of(wanted, version)
     folder = CACHE / "bin" / (build_key(recipe) + (f"-{arch}" if arch else ""))
     paths = {name: folder / name for name in wanted}
@@ -47,6 +50,13 @@ def binaries(names: Iterable[str], version: str | None = None, arch: str = "") -
         if missing:
             _build(recipe, missing, folder, arch)
     return paths
+
+
+def origin(name: str, version: str | None = None, arch: str = "") -> str:
+    """Returns a text that changes whenever the command does, without building or fetching it."""
+    if not arch and conda.offers([name], version):
+        return conda.key(name, version)
+    return build_key(recipe_of([name], version))
 
 
 def recipe_of(names: Iterable[str], version: str | None = None) -> Recipe:

@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from sealab.versions import COMPILED, KUBERNETES
+
 _STAMP_PACKAGES = ("k8s.io/component-base/version", "k8s.io/client-go/pkg/version")
 _BUILD_DATE = "2026-01-01T00:00:00Z"
 """Fixed, so that the same sources give the same bytes."""
@@ -80,12 +82,9 @@ _ETCD = {
 }
 
 RECIPES: tuple[Recipe, ...] = (
-    _kubernetes("v1.34.4"),
-    _kubernetes("v1.33.13"),
-    _kubernetes("v1.35.12"),
-    _kubernetes("v1.36.8"),
-    _kubernetes("v1.37.3"),
+    *(_kubernetes(version) for version in COMPILED),
     Recipe(module="etcd", version="v3.6.5", commands=_ETCD),
+    Recipe(module="etcd-3.5", version="v3.5.21", commands=_ETCD),
     Recipe(module="etcd-3.7", version="v3.7.0", commands=_ETCD),
     Recipe(
         module="containerd",
@@ -122,7 +121,7 @@ RECIPES: tuple[Recipe, ...] = (
         stamps={"sigs.k8s.io/cri-tools/pkg/version.Version": "1.34.0"},
     ),
     Recipe(module="versitygw", version="v1.8.0", commands={"versitygw": "github.com/versity/versitygw/cmd/versitygw"}),
-    _conformance("conformance", "v1.34.4"),
+    _conformance("conformance", KUBERNETES),
     _conformance("conformance-1.37", "v1.37.3"),
     Recipe(module="helm", version="v3.22.0", commands={"helm": "helm.sh/helm/v3/cmd/helm"}),
     Recipe(module="oras", version="v1.3.4", commands={"oras": "oras.land/oras/cmd/oras"}),

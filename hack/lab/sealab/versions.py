@@ -1,0 +1,19 @@
+"""Versions of Kubernetes in the lab. Tests and tools that need real programs take theirs from here."""
+
+from sealab import conda
+
+KUBERNETES = "v1.34.3"
+"""The default: the newest version that both conda-forge and Go's module proxy have."""
+
+NEWER = ("v1.35.12", "v1.36.8", "v1.37.3")
+
+COMPILED = (KUBERNETES, "v1.33.13", *NEWER)
+"""Versions with a pinned Go module."""
+
+PREVIOUS = "v1.33.4" if conda.available() else "v1.33.13"
+"""The minor version before the default, in the patch release that this computer gets at the lowest cost."""
+
+
+def minor(version: str) -> int:
+    """Returns Kubernetes' minor version as a number: 37 for v1.37.3."""
+    return int(version.split(".")[1])
