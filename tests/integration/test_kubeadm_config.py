@@ -17,7 +17,6 @@ from sealcluster.core.ports import PKI, NodeIdentity
 from sealcluster.pki.bundle import create_pki
 from sealcluster.pki.inspection import problems, read_certificate
 from sealcluster.pki.keys import KeyAlgorithm
-from sealcluster.pki.kubeconfigs import COMPLETE_AWK, completion_values
 from sealcluster.pki.leaf_certificates import ClusterIdentity, LeafSpec, expected_certificates
 from sealcluster.pki.signing import sign
 from sealcluster.render.kubeadm.documents import certificate_names, render_csr, render_discovery, render_init, render_join
@@ -150,7 +149,9 @@ class Master:
             (self.root / f"pki/{leaf.name}.crt").write_text(pem)
             return
         path = self.root / leaf.name
-        settings = [word for name, value in completion_values(ca_pem, pem).items() for word in ("-v", f"{name}={value}")]
+        from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
+
+        settings = ["-v", f"ca={one_line(ca_pem)}", "-v", f"certificate={one_line(pem)}"]
         texts = {run(*awk, *settings, COMPLETE_AWK, input=path.read_text()).stdout for awk in AWKS}
         assert len(texts) == 1
         path.write_text(texts.pop())

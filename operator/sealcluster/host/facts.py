@@ -8,11 +8,12 @@ import re
 
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
+from sealcluster.core.ops import Value
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.output import sections, text
-from sealcluster.host.scripts import Layout, Value, assemble
+from sealcluster.host.scripts import Layout, program
 
 TOOLS = (
     "awk bash base64 chmod cmp cp cut df flock grep gzip head ip iptables kill ln mkdir mkfifo modprobe mount mv nproc nsenter"
@@ -49,7 +50,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "WANT_PREFLIGHT": query.preflight,
         "WANT_REBOOT": query.reboot,
     }
-    return assemble(values, "base", "etcd", "shutdown", "facts")
+    return program("facts", values)
 
 
 def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float) -> HostFacts:

@@ -12,11 +12,11 @@ import time
 from dataclasses import dataclass, replace
 
 from sealcluster.core.errors import Fenced, TransientError
-from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, KubeadmInit, KubeadmJoin, PullImages, RestartPods, RunScript, StartUnits
+from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, Value, is_repeatable, secrets_of, unit_of
 from sealcluster.core.ports import Fence
-from sealcluster.host.operations import REPEATABLE, recipe, secrets_of
+from sealcluster.host.operations import SHARED, JobFiles, recipe
 from sealcluster.host.output import owned_by_another_cluster, sections, text, unclaimed
-from sealcluster.host.scripts import Layout, Value, assemble, nonce
+from sealcluster.host.scripts import STRICT, Layout, assemble, nonce, program
 from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.redact import Redactor, decode_printable
 
@@ -71,13 +71,25 @@ class JobAttempt:
             "step": self.job.step,
             "digest": self.job.digest,
             "attempt": self.number,
-            "flush": not isinstance(self.job.op, REPEATABLE),
+            "flush": not is_repeatable(self.job.op),
             "job": self.directory,
             "seconds": max(1, int(self.job.timeout)),
             "keep": 48,
             "final": isinstance(self.job.op, CleanHost),
             "owned": not isinstance(self.job.op, Claim),
         }
+
+    def files(self, layout: Layout) -> JobFiles:
+        """The job's files: its script with shared functions, the wrapper, and the inputs."""
+        steps = recipe(self.job.op)
+        values = self.values(layout)
+        directory = f"{layout.prefix}/var/lib/sealcluster/jobs/{self.directory}"
+        shared: dict[str, Value] = {name: values[name] for name in ("R", "step", "digest", "attempt", "flush")}
+        shared |= {"d": directory, "PATH": layout.path}
+        script = STRICT + assemble({**shared, "N": nonce()}, "env", *SHARED) + ". ./in/vars\n" + assemble({}, *steps.scripts)
+        supervision = {"seconds": values["seconds"], "final": values["final"], "watched": unit_of(self.job.op)}
+        wrapper = program("wrapper", shared | supervision)
+        return steps.inputs.put("run", script).put("wrapper", wrapper)
 
 
 class JobRunner:
@@ -89,7 +101,7 @@ class JobRunner:
     async def run(self, attempt: JobAttempt) -> JobResult:
         """See `core.ports.HostPort.run`."""
         attempt.check()
-        archive = self._archive(attempt)
+        archive = attempt.files(self._layout).tar()
         redact = self._connection.redact.plus(secrets_of(attempt.job.op))
         deadline: float | None = None
         while True:
@@ -110,24 +122,12 @@ class JobRunner:
                 log, unit_log = (_masked(redact, content) for content in (result.log, result.unit_log))
                 return replace(result, log=log, output=redact(result.output), unit_log=unit_log)
 
-    def _archive(self, attempt: JobAttempt) -> bytes:
-        """A tar of the job's files: its script with shared functions, the wrapper, and the inputs."""
-        steps = recipe(attempt.job.op)
-        values = attempt.values(self._layout)
-        directory = f"{self._layout.prefix}/var/lib/sealcluster/jobs/{attempt.directory}"
-        shared: dict[str, Value] = {name: values[name] for name in ("R", "step", "digest", "attempt", "flush", "seconds", "final")}
-        shared["watched"] = unit_of(attempt.job)
-        shared |= {"d": directory, "N": nonce(), "PATH": self._layout.path}
-        script = assemble(shared, "env", "base", "journal", "op") + ". ./in/vars\n" + assemble({}, *steps.scripts)
-        wrapper = assemble(shared, "env", "base", "journal", "wrapper")
-        return steps.inputs.put("run", script).put("wrapper", wrapper).tar()
-
     async def _follow(self, attempt: JobAttempt, archive: bytes) -> dict[str, bytes]:
         mark = nonce()
         values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll)}
         doing = f"running {attempt.job.step}"
         output = await self._connection.execute(
-            assemble(values, "base", "journal", "start"),
+            program("start", values),
             archive,
             within=self._timeouts.poll + self._timeouts.slack,
             doing=doing,
@@ -165,7 +165,7 @@ class JobRunner:
                 case "rc":
                     output = decode_printable(answer["out"])
                     unit_log = text(answer.get("unit", b""))
-                    unit = unit_of(attempt.job) if unit_log else ""
+                    unit = unit_of(attempt.job.op) if unit_log else ""
                     return JobResult(int(words[0]), text(answer["log"]), output, float(words[1]), unit, unit_log)
                 case "running":
                     return None
@@ -192,21 +192,6 @@ class JobRunner:
                 case _:
                     continue
         raise TransientError(f"running {step} on host {host}: the answer does not mention the job", host=host, step=step)
-
-
-def unit_of(job: Job) -> str:
-    """The systemd service (without suffix) whose log explains a failure of this job: the job starts it or waits for it. Empty for none."""
-    match job.op:
-        case KubeadmInit() | KubeadmJoin() | RestartPods():
-            return "kubelet"
-        case PullImages():
-            return "containerd"
-        case StartUnits(units=units) if units:
-            return units[-1]
-        case RunScript(unit=unit):
-            return unit
-        case _:
-            return ""
 
 
 def _masked(redact: Redactor, log: str) -> str:

@@ -1,14 +1,29 @@
-"""Loads the POSIX shell scripts of this package and prepends their variables."""
+"""Loads the shell scripts of this package, and puts their variables and libraries before them.
+
+| Folder | Holds |
+|---|---|
+| `scripts/libraries` | functions |
+| `scripts/operations` | one script for each operation of `core.ops`, run as a job |
+| `scripts/programs` | what runs by itself: over SSH, as a service, or started by an operation |
+
+Names are unique across the folders. The comment at the top of a script says what it does, and then::
+
+    # Uses: <libraries whose functions it calls>
+    # Inputs: <variables and files below in/ that Python sends, or "none">
+
+Everything runs with `set -u`, so a misspelt variable ends the script.
+"""
 
 from __future__ import annotations
 
 import re
 import secrets
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
 from importlib import resources
 
+from sealcluster.core.ops import Value
 from sealcluster.ssh.command import PATH, quote
 
 
@@ -20,17 +35,38 @@ class Layout:
     path: str = PATH
 
 
-Value = str | int | bool | Sequence[str]
-"""Value of a shell variable. A sequence becomes lines; True becomes ``1``, False an empty string."""
+FOLDERS = ("libraries", "operations", "programs")
+STRICT = "set -u\n"
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 
 @cache
+def source(name: str) -> str:
+    """The text of the script with this name."""
+    for folder in FOLDERS:
+        file = resources.files("sealcluster.host").joinpath("scripts", folder, f"{name}.sh")
+        if file.is_file():
+            return file.read_text(encoding="utf-8")
+    raise FileNotFoundError(f"loading the script {name}.sh: it is in none of the folders {', '.join(FOLDERS)}")
+
+
+@cache
 def load(name: str) -> str:
-    """The text of `scripts/<name>.sh` without comment lines, which would be sent with every command."""
-    text = resources.files("sealcluster.host").joinpath("scripts", f"{name}.sh").read_text(encoding="utf-8")
-    return "\n".join(line for line in text.splitlines() if line.strip() and not line.lstrip().startswith("# "))
+    """The text of a script without comment lines, which would be sent with every command."""
+    return "\n".join(line for line in source(name).splitlines() if line.strip() and not line.lstrip().startswith("# "))
+
+
+@cache
+def header(name: str, title: str) -> tuple[str, ...]:
+    """The words of the script's lines ``# <title>: ...``."""
+    lines = re.findall(rf"(?m)^# {title}: (.*)$", source(name))
+    return tuple(word for line in lines for word in line.split() if word != "none")
+
+
+def with_libraries(*names: str) -> list[str]:
+    """These scripts, each after the libraries that it uses. Each name appears once."""
+    return list(dict.fromkeys(script for name in names for script in (*with_libraries(*header(name, "Uses")), name)))
 
 
 def assign(values: Mapping[str, Value]) -> str:
@@ -44,8 +80,15 @@ def exports(values: Mapping[str, str]) -> str:
 
 
 def assemble(values: Mapping[str, Value], *names: str) -> str:
-    """One script: the variables, then the named files in order."""
-    return "\n".join([assign(values), *(load(name) for name in names)]) + "\n"
+    """One script: the variables, then the named scripts with their libraries."""
+    return "\n".join([assign(values), *map(load, with_libraries(*names))]) + "\n"
+
+
+def program(name: str, values: Mapping[str, Value]) -> str:
+    """The whole text of a program. `values` must be the inputs that its header names."""
+    if differing := values.keys() ^ set(header(name, "Inputs")):
+        raise TypeError(f"assembling {name}.sh: its line `# Inputs:` and the values sent differ in {sorted(differing)}")
+    return STRICT + assemble(values, name)
 
 
 def nonce() -> str:

@@ -12,7 +12,7 @@ from sealcluster.core.ports import Database, Progress
 from sealcluster.host.host_records import is_digest
 from sealcluster.host.linux import number
 from sealcluster.host.output import owned_by_another_cluster, text, unclaimed
-from sealcluster.host.scripts import Layout, Value, assemble, nonce
+from sealcluster.host.scripts import Layout, program
 from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import INPUT_BLOCK, Connection
 from sealcluster.ssh.redact import decode_printable
@@ -32,8 +32,7 @@ async def send(connection: Connection, layout: Layout, digest: str, source: Path
     _check([digest])
     size = (await asyncio.to_thread(source.stat)).st_size
     host, doing = connection.name, f"sending part {digest[:12]}"
-    values: dict[str, Value] = {"R": layout.prefix, "N": nonce(), "cluster": cluster_id, "digest": digest, "size": size}
-    script = assemble(values, "base", "journal", "owner", "store", "send")
+    script = program("send", {"R": layout.prefix, "cluster": cluster_id, "digest": digest, "size": size})
     async with connection.open(script, within=120 + size / SLOWEST, doing=doing) as channel:
         verb, *words = (await _answer(connection, channel, doing)).split(" ")
         if verb == "have":
@@ -64,7 +63,7 @@ async def missing(connection: Connection, layout: Layout, digests: Sequence[str]
     if not digests:
         return frozenset()
     output = await connection.execute(
-        assemble({"R": layout.prefix, "N": nonce(), "tree": tree}, "base", "store", "missing"),
+        program("missing", {"R": layout.prefix, "tree": tree}),
         "".join(f"{digest}\n" for digest in digests).encode(),
         within=60,
         doing="checking for parts",
@@ -80,9 +79,7 @@ async def missing(connection: Connection, layout: Layout, digests: Sequence[str]
 async def read_snapshot(connection: Connection, layout: Layout, snapshot: int, cluster_id: str) -> AsyncIterator[Database]:
     """See `core.ports.HostPort.read_snapshot`."""
     host, doing = connection.name, f"reading snapshot {snapshot} of etcd"
-    script = assemble(
-        {"R": layout.prefix, "cluster": cluster_id, "number": snapshot}, "base", "owner", "store", "snapshot", "read_snapshot"
-    )
+    script = program("read_snapshot", {"R": layout.prefix, "cluster": cluster_id, "number": snapshot})
     async with connection.open(script, within=LONGEST_READ, doing=doing) as channel:
         verb, *words = (await _answer(connection, channel, doing)).split(" ")
         channel.pace()

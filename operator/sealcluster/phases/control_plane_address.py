@@ -1,6 +1,6 @@
 """Give the control plane an address of its own (`spec.endpoint.address`). The host that leads etcd has it.
 
-A service on each control-plane host takes the address and gives it up by itself (`host/scripts/hold_address.sh`), so it moves without SealCluster.
+A service on each control-plane host takes the address and gives it up by itself (`host/scripts/programs/hold_address.sh`), so it moves without SealCluster.
 This phase installs the service, and removes it when the spec has no address any more.
 """
 

@@ -5,8 +5,7 @@ import subprocess
 
 import pytest
 
-from sealcluster.core.ops import WriteHosts
-from sealcluster.host.operations import HOSTS_DROP_IN
+from sealcluster.core.ops import HOSTS_DROP_IN, WriteHosts
 from sshkit.ops import ENTRIES, do, done
 
 BLOCK = "# BEGIN sealcluster\n10.0.0.1 sealos.hub\n10.0.0.2 apiserver.cluster.local\n# END sealcluster\n"

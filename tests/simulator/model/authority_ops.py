@@ -5,13 +5,14 @@ from __future__ import annotations
 from sealcluster.core.ops import ConnectKubelet, InstallKubeletCertificates, RequestKubeletCertificates, RestartPods, TrustAuthorities
 from simulator.model import certificate_texts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS
-from simulator.model.execution import Execution, Failed
+from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.file_ops import restart_pods
 from simulator.model.machine import KUBELET_AUTHORITY, KUBELET_CERTIFICATE, KUBELET_CONF, PKI
 
 KUBELET_KEYS = "/var/lib/sealcluster/kubelet-requests"
 
 
+@simulates(RequestKubeletCertificates, seconds=(0.5, 3.0))
 async def request_kubelet_certificates(run: Execution, op: RequestKubeletCertificates) -> None:
     """Create keys and return requests."""
     if not run.machine.files.exists(f"{op.root}/bin/kubeadm"):
@@ -21,6 +22,7 @@ async def request_kubelet_certificates(run: Execution, op: RequestKubeletCertifi
     run.output = "".join(f"== {name}\n{certificate_texts.write('CERTIFICATE REQUEST', key=name)}" for name in ("client", "server"))
 
 
+@simulates(InstallKubeletCertificates, seconds=(1.0, 5.0))
 async def install_kubelet_certificates(run: Execution, op: InstallKubeletCertificates) -> None:
     """Install certificates for the new keys and restart kubelet."""
     machine, kube = run.machine, run.world.control_planes.of(run.machine)
@@ -38,6 +40,7 @@ async def install_kubelet_certificates(run: Execution, op: InstallKubeletCertifi
     machine.files.remove(KUBELET_KEYS)
 
 
+@simulates(ConnectKubelet, seconds=(1.0, 5.0))
 async def connect_kubelet(run: Execution, op: ConnectKubelet) -> None:
     """Change the URL of the API that kubelet uses, and restart it."""
     run.machine.files.write(KUBELET_CONF, f"server: {op.server}\n".encode(), 0o600)
@@ -46,6 +49,7 @@ async def connect_kubelet(run: Execution, op: ConnectKubelet) -> None:
     run.machine.units.start("kubelet", run.now)
 
 
+@simulates(TrustAuthorities, seconds=(5.0, 30.0))
 async def trust_authorities(run: Execution, op: TrustAuthorities) -> None:
     """Change a control-plane host to other CAs."""
     machine, kube = run.machine, run.world.control_planes.of(run.machine)

@@ -10,7 +10,7 @@ import tarfile
 from functools import lru_cache, partial
 
 from sealcluster.core.ops import CommitRegistry, ExchangeParts, FetchParts, InstallRootfs, OfferParts, PrepareRegistry, PullImages
-from simulator.model.execution import Execution, Failed
+from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import Machine, Offers
 from simulator.model.registry import Tree, container_layer
 from simulator.model.shell import MIRRORS
@@ -45,6 +45,7 @@ def read_parts(run: Execution, digests: tuple[str, ...]) -> list[bytes]:
     return [run.world.content[d] for d in digests]
 
 
+@simulates(InstallRootfs, seconds=(2.0, 12.0))
 async def install_rootfs(run: Execution, op: InstallRootfs) -> None:
     """Unpack the parts, delete files of earlier versions, then write the rendered files."""
     files = run.machine.files
@@ -67,6 +68,7 @@ async def install_rootfs(run: Execution, op: InstallRootfs) -> None:
             run.machine.store.pop(digest, None)
 
 
+@simulates(FetchParts, seconds=(1.0, 15.0))
 async def fetch_parts(run: Execution, op: FetchParts) -> None:
     """Download parts from the registry of another machine."""
     name, _, port = op.server.rpartition(":")
@@ -83,6 +85,7 @@ async def fetch_parts(run: Execution, op: FetchParts) -> None:
         run.machine.store[digest] = len(run.world.content[digest])
 
 
+@simulates(OfferParts, seconds=(0.1, 1.0))
 async def offer_parts(run: Execution, op: OfferParts) -> None:
     """Let other machines download parts."""
     await run.spend(1.0)
@@ -91,6 +94,7 @@ async def offer_parts(run: Execution, op: OfferParts) -> None:
     run.machine.offers = Offers(op.port, op.token, run.machine.boots, run.now + UNASKED, op.tree)
 
 
+@simulates(ExchangeParts, seconds=(1.0, 15.0))
 async def exchange_parts(run: Execution, op: ExchangeParts) -> None:
     """Download parts from other machines, each from one that has it. Parts that no source has stay missing."""
     machine, waited, wrong = run.machine, 0.0, set[str]()
@@ -144,6 +148,7 @@ def _registry(run: Execution, name: str, port: int, username: str, password: str
     return server.registry.served() or Tree()
 
 
+@simulates(CommitRegistry, seconds=(0.5, 6.0))
 async def commit_registry(run: Execution, op: CommitRegistry) -> None:
     """Move blobs into a registry tree, write links, and serve parts as blobs."""
     run.machine.verify_store()
@@ -173,6 +178,7 @@ async def commit_registry(run: Execution, op: CommitRegistry) -> None:
     await run.spend(0.2)
 
 
+@simulates(PrepareRegistry, seconds=(0.05, 0.3))
 async def prepare_registry(run: Execution, op: PrepareRegistry) -> None:
     """Link the data directory and write the password file."""
     await run.spend(1.0)
@@ -182,6 +188,7 @@ async def prepare_registry(run: Execution, op: PrepareRegistry) -> None:
     run.machine.files.write(op.htpasswd_path, op.htpasswd.encode(), 0o600)
 
 
+@simulates(PullImages, seconds=(4.0, 40.0))
 async def pull_images(run: Execution, op: PullImages) -> None:
     """Pull container images from the cluster's registry through containerd."""
     machine = run.machine

@@ -10,7 +10,7 @@ from sealcluster.core.ops import RestoreSnapshot, StartEtcdMember, StopControlPl
 from simulator.fake_store import content_of
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
 from simulator.model.etcd import EtcdCluster
-from simulator.model.execution import Execution, Failed
+from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 
 WRITES_PER_SECOND = 10
@@ -18,6 +18,7 @@ CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "setting
 """Attributes of a cluster that are in its etcd."""
 
 
+@simulates(TakeSnapshot, seconds=(1.0, 60.0))
 async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     """Save a snapshot and prove it. Older ones are deleted only after a success."""
     machine, planes = run.machine, run.world.control_planes
@@ -39,6 +40,7 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     run.world.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content
 
 
+@simulates(StopControlPlane, seconds=(1.0, 40.0))
 async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
     """Move the manifests aside, or those of an earlier version. The kubelet then ends the pods."""
     machine = run.machine
@@ -59,6 +61,7 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
     await run.spend(0.2)
 
 
+@simulates(RestoreSnapshot, seconds=(1.0, 60.0))
 async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     """Make a new etcd cluster with one member. It is a violation if another member of the old one still runs."""
     machine, planes = run.machine, run.world.control_planes
@@ -81,6 +84,7 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     _start_pods(run)
 
 
+@simulates(StartEtcdMember, seconds=(0.2, 2.0))
 async def start_member(run: Execution, op: StartEtcdMember) -> None:
     """Start etcd as a new member."""
     machine = run.machine

@@ -3,12 +3,28 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from typing import TypeVar
 
-from sealcluster.core.ops import Job
+from sealcluster.core.ops import Job, Op
 from simulator.model.machine import Machine
+from simulator.model.timing import RANGES
 from simulator.model.world import ModelWorld
+
+MODELS: dict[type[Op], Callable[..., Awaitable[None]]] = {}
+
+_Model = TypeVar("_Model", bound=Callable[..., Awaitable[None]])
+
+
+def simulates(kind: type[Op], *, seconds: tuple[float, float]) -> Callable[[_Model], _Model]:
+    """Declare the model of an operation, with its shortest and longest duration."""
+
+    def declare(model: _Model) -> _Model:
+        MODELS[kind], RANGES[kind.__name__] = model, seconds
+        return model
+
+    return declare
 
 
 class Failed(Exception):

@@ -28,12 +28,13 @@ from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import certificate_texts, configs, etc_hosts, kubeadm
 from simulator.model.content_ops import read_parts, unpack
 from simulator.model.etcd import EtcdRefused
-from simulator.model.execution import Execution, Failed
+from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import MANIFESTS, PKI
 from simulator.model.shell import bash
 
 
+@simulates(Claim, seconds=(0.05, 0.3))
 async def claim(run: Execution, op: Claim) -> None:
     """Record the machine's owner. The owner file is written first, because the journal needs its directory."""
     await run.spend(1.0)
@@ -42,6 +43,7 @@ async def claim(run: Execution, op: Claim) -> None:
     run.machine.owner = Owner(op.cluster_id, op.name)
 
 
+@simulates(WriteHosts, seconds=(0.02, 0.2))
 async def write_hosts(run: Execution, op: WriteHosts) -> None:
     """Replace SealCluster's block in /etc/hosts."""
     await run.spend(1.0)
@@ -49,6 +51,7 @@ async def write_hosts(run: Execution, op: WriteHosts) -> None:
     run.machine.files.write(etc_hosts.PATH, etc_hosts.with_block(run.machine.hosts_text, op.entries).encode())
 
 
+@simulates(HoldAddress, seconds=(0.1, 3.0))
 async def hold_address(run: Execution, op: HoldAddress) -> None:
     """Install the service that holds the control plane's address, or remove it."""
     machine = run.machine
@@ -63,6 +66,7 @@ async def hold_address(run: Execution, op: HoldAddress) -> None:
         await put_files(run, PutFiles(remove=ADDRESS_FILES))
 
 
+@simulates(RunScript, seconds=(0.5, 8.0))
 async def run_script(run: Execution, op: RunScript) -> None:
     """Run ``bash <text>``, as sealos does."""
     if op.joined:
@@ -78,6 +82,7 @@ async def run_script(run: Execution, op: RunScript) -> None:
     await run.spend(0.4)
 
 
+@simulates(PutFiles, seconds=(0.05, 0.4))
 async def put_files(run: Execution, op: PutFiles) -> None:
     """Write managed files and record their digests. Delete removed ones."""
     await run.spend(1.0)
@@ -89,6 +94,7 @@ async def put_files(run: Execution, op: PutFiles) -> None:
         run.machine.managed.pop(path, None)
 
 
+@simulates(Guest, seconds=(1.0, 15.0))
 async def guest(run: Execution, op: Guest) -> None:
     """Unpack an application image and run its commands. Stops at the first one that fails."""
     for content in read_parts(run, op.parts):
@@ -103,6 +109,7 @@ async def guest(run: Execution, op: Guest) -> None:
         run.machine.store.pop(digest, None)
 
 
+@simulates(GenerateCSRs, seconds=(0.5, 3.0))
 async def generate_csrs(run: Execution, op: GenerateCSRs) -> None:
     """Write the certificate authorities, create keys and return certificate requests."""
     machine = run.machine
@@ -137,6 +144,7 @@ def certificate_path(name: str) -> str:
     return f"{kubeadm.KUBERNETES}/{name}" if name.endswith(".conf") else f"{PKI}/{name}.crt"
 
 
+@simulates(InstallCertificates, seconds=(0.1, 0.5))
 async def install_certificates(run: Execution, op: InstallCertificates) -> None:
     """Write certificates next to their keys, and complete kubeconfigs."""
     await run.spend(0.5)
@@ -148,6 +156,7 @@ async def install_certificates(run: Execution, op: InstallCertificates) -> None:
     await run.spend(0.5)
 
 
+@simulates(EtcdMember, seconds=(0.2, 2.0))
 async def etcd_member(run: Execution, op: EtcdMember) -> None:
     """``etcdctl member remove``, ``promote`` or ``add`` through the member on this machine."""
     planes = run.world.control_planes
@@ -182,6 +191,7 @@ def _end_cluster(run: Execution) -> None:
         run.world.ledger.init_successes[run.owner] -= 1
 
 
+@simulates(Reboot, seconds=(0.05, 0.3))
 async def reboot(run: Execution, op: Reboot) -> None:
     """Reboot two seconds later, unless the machine has booted since it was observed."""
     await run.spend(1.0)
@@ -206,6 +216,7 @@ async def _reboot_later(run: Execution, boot_id: str) -> None:
         run.world.violate(f"{run.machine.name}: its reboot costs etcd its quorum")
 
 
+@simulates(StartUnits, seconds=(0.2, 2.0))
 async def start_units(run: Execution, op: StartUnits) -> None:
     """``systemctl start``."""
     await run.spend(1.0)
@@ -214,6 +225,7 @@ async def start_units(run: Execution, op: StartUnits) -> None:
             raise Failed(5, f"Failed to start {unit}.service: Unit {unit}.service not found.")
 
 
+@simulates(RestartPods, seconds=(0.2, 2.0))
 async def restart_pods(run: Execution, op: RestartPods) -> None:
     """Restart containers of static pods, and wait until they answer."""
     world, machine = run.world, run.machine
@@ -230,6 +242,7 @@ async def restart_pods(run: Execution, op: RestartPods) -> None:
     await run.spend(0.5)
 
 
+@simulates(KeepManifests, seconds=(0.05, 0.3))
 async def keep_manifests(run: Execution, op: KeepManifests) -> None:
     """Copy manifests that have not changed since they were observed."""
     await run.spend(1.0)
@@ -239,6 +252,7 @@ async def keep_manifests(run: Execution, op: KeepManifests) -> None:
             run.machine.healthy_manifests[name] = content
 
 
+@simulates(RestoreManifests, seconds=(0.05, 0.3))
 async def restore_manifests(run: Execution, op: RestoreManifests) -> None:
     """Restore missing static pod manifests from their copy."""
     await run.spend(1.0)
@@ -250,6 +264,7 @@ async def restore_manifests(run: Execution, op: RestoreManifests) -> None:
             run.machine.files.write(f"{MANIFESTS}/{name}", content, 0o600)
 
 
+@simulates(CleanHost, seconds=(3.0, 15.0))
 async def clean_host(run: Execution, op: CleanHost) -> None:
     """Remove everything from the machine. The owner file goes last."""
     machine = run.machine

@@ -11,10 +11,9 @@ from pathlib import Path
 
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
-from sealcluster.core.ops import Claim, CleanHost, Job, JobResult
+from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
 from sealcluster.engine.executor import FENCE
-from sealcluster.host.operations import REPEATABLE, secrets_of
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
@@ -166,7 +165,7 @@ class ModelHost:
         for other in machine.jobs.running():
             if FENCE not in (job.step, other.key[0]) and conflicts_with(type(job.op).__name__, other.kind):  # the fence step writes no file
                 self.world.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
-        flushed = not isinstance(job.op, REPEATABLE)
+        flushed = not is_repeatable(job.op)
         run = JobRun(key, type(job.op).__name__)
         machine.jobs.runs[key] = run
         machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.world.now() + machine.skew), flushed=flushed)
@@ -197,7 +196,7 @@ class ModelHost:
             self.world.ledger.successes[f"{machine.name}/{machine.era}", job.step, job.digest] += 1
         if machine.owner is not None:
             state = "done" if result.rc == 0 else "failed"
-            flushed = not isinstance(job.op, REPEATABLE)
+            flushed = not is_repeatable(job.op)
             machine.record(
                 JournalEntry(job.step, job.digest, run.key[2], state, result.rc, self.world.now() + machine.skew), flushed=flushed
             )

@@ -7,12 +7,12 @@ import copy
 import hashlib
 
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmUpgrade, PullImages
+from sealcluster.core.ops import KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
 from simulator.model import certificate_texts, configs
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
 from simulator.model.etcd import EtcdRefused, Member
-from simulator.model.execution import Execution, Failed
+from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import ModelKube, Taint
 from simulator.model.machine import (
     ADMIN_CONF,
@@ -109,6 +109,7 @@ def _add_node(kube: ModelKube, node: configs.NodeConfig, machine: Machine, taint
         kube.request_serving_certificate(node.name, former or added.addresses)  # kubelet reads them from its Node
 
 
+@simulates(KubeadmInit, seconds=(6.0, 25.0))
 async def init(run: Execution, op: KubeadmInit) -> None:
     """``kubeadm init``."""
     machine = run.machine
@@ -176,6 +177,7 @@ def _check_second_init(run: Execution, *, rebuilt: bool) -> None:
         run.world.violate(f"{run.machine.name}: kubeadm init although {len(before.nodes)} nodes have joined")
 
 
+@simulates(KubeadmJoin, seconds=(4.0, 30.0))
 async def join(run: Execution, op: KubeadmJoin) -> None:
     """``kubeadm join`` of a worker or a control-plane host."""
     machine = run.machine
@@ -325,6 +327,7 @@ def try_promote(kube: ModelKube, member: Member) -> bool:
     return True
 
 
+@simulates(KubeadmUpgrade, seconds=(10.0, 60.0))
 async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     """``kubeadm upgrade apply`` or ``node``."""
     machine, planes = run.machine, run.world.control_planes
@@ -359,6 +362,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         machine.store.pop(part, None)
 
 
+@simulates(KubeadmConfigure, seconds=(5.0, 30.0))
 async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
     machine, planes = run.machine, run.world.control_planes
@@ -391,6 +395,7 @@ def _check_versions(run: Execution, kube: ModelKube, version: str) -> None:
         raise Failed(1, f"[upgrade/version] FATAL: cannot upgrade from {kube.version} to {version}")
 
 
+@simulates(KubeadmReset, seconds=(1.0, 8.0))
 async def reset(run: Execution) -> None:
     """``kubeadm reset -f``."""
     await run.spend(0.4)

@@ -5,9 +5,8 @@ import subprocess
 import pytest
 
 from sealcluster.core import ops
-from sealcluster.core.ops import Job
-from sealcluster.host.jobs import unit_of
-from sealcluster.host.scripts import assemble
+from sealcluster.core.ops import Job, unit_of
+from sealcluster.host.scripts import program
 
 
 @pytest.mark.parametrize(
@@ -23,7 +22,7 @@ from sealcluster.host.scripts import assemble
     ],
 )
 def test_unit_of(job, unit):
-    assert unit_of(job) == unit
+    assert unit_of(job.op) == unit
 
 
 @pytest.mark.parametrize(("script", "watched", "kept"), [("exit 3", "kubelet", True), ("exit 0", "kubelet", False), ("exit 3", "", False)])
@@ -36,9 +35,9 @@ def test_the_wrapper_saves_the_unit_log_of_a_failed_job(tmp_path, script, watche
     (tools / "journalctl").write_text('#!/bin/sh\necho "log of $*"\n')
     (tools / "journalctl").chmod(0o755)
     (job / "run").write_text(script + "\n")
-    shared = {"R": str(tmp_path), "step": "step", "digest": "d", "attempt": 1, "seconds": 60, "final": False, "d": str(job), "N": "n"}
+    shared = {"R": str(tmp_path), "step": "step", "digest": "d", "attempt": 1, "seconds": 60, "final": False, "d": str(job), "flush": True}
     path = f"{tools}:/usr/sbin:/usr/bin:/sbin:/bin"
-    wrapper = assemble({**shared, "PATH": path, "watched": watched}, "env", "base", "journal", "wrapper")
+    wrapper = program("wrapper", {**shared, "PATH": path, "watched": watched})
     subprocess.run(["sh"], input=wrapper.encode() if isinstance(wrapper, str) else wrapper, check=True, timeout=30)
     assert (job / "rc").read_text().split()[0] == script.split()[1]
     assert (job / "unit.log").exists() == kept

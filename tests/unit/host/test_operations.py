@@ -2,12 +2,13 @@
 
 import io
 import tarfile
+from dataclasses import dataclass, field
 
 import pytest
 
 from sealcluster.core import ops
-from sealcluster.core.ops import File
-from sealcluster.host.operations import Inputs, checked_path, secrets_of
+from sealcluster.core.ops import File, Inputs, checked_path, secrets_of
+from sealcluster.host.operations import JobFiles, recipe
 
 
 def members(archive):
@@ -17,17 +18,17 @@ def members(archive):
 
 def test_only_root_can_read_input_files():
     inputs = Inputs({"a": "b"}).put("run", "true\n").put_files((File("/etc/x", b"secret", 0o644),))
-    assert {m.mode for m in members(inputs.tar()).values() if m.isfile()} == {0o600}
+    assert {m.mode for m in members(JobFiles(inputs).tar()).values() if m.isfile()} == {0o600}
 
 
 def test_only_the_owner_can_enter_directories():
-    directories = [m for m in members(Inputs().put("in/a/b/c", b"").tar()).values() if m.isdir()]
+    directories = [m for m in members(JobFiles(Inputs().put("in/a/b/c", b"")).tar()).values() if m.isdir()]
     assert [d.name for d in directories] == ["in", "in/a", "in/a/b"]
     assert {d.mode for d in directories} == {0o700}
 
 
 def test_files_are_listed_with_mode_and_path():
-    archive = Inputs().put_files((File("/etc/a b", b"1", 0o640), File("/etc/c", b"2"))).tar()
+    archive = JobFiles(Inputs().put_files((File("/etc/a b", b"1", 0o640), File("/etc/c", b"2")))).tar()
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
         assert tar.extractfile("in/files.list").read() == b"0640 0 /etc/a b\n0600 1 /etc/c\n"
 
@@ -55,3 +56,18 @@ def test_tokens_in_a_kubeadm_configuration_are_secret():
 
 def test_other_operations_have_no_secrets():
     assert secrets_of(ops.WriteHosts((("10.0.0.1", "a"),))) == []
+
+
+def test_a_hidden_field_must_say_what_to_mask():
+    @dataclass(frozen=True)
+    class Login(ops.Op):
+        password: str = field(repr=False)
+
+    with pytest.raises(TypeError, match=r"Login.*password"):
+        ops.operation(script="op_login", repeatable=True, secrets={}, unit="")(Login)
+    assert Login not in ops.DECLARATIONS
+
+
+def test_a_value_that_is_no_word_names_its_operation():
+    with pytest.raises(ValueError, match=r"^preparing the operation StartUnits: 'a b' is not a single word$"):
+        recipe(ops.StartUnits(("a b",)))

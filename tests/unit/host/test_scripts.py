@@ -1,10 +1,12 @@
-"""The shell scripts pass shellcheck, and their values are quoted."""
+"""The shell scripts agree with what Python sends, read no variable that is not set, and get their values quoted."""
 
 import dataclasses
+import re
 import shutil
 import subprocess
+from collections.abc import Mapping
 from importlib import resources
-from typing import get_args
+from typing import get_args, get_origin, get_type_hints
 
 import pytest
 from hypothesis import given, settings
@@ -12,74 +14,113 @@ from hypothesis import strategies as st
 
 from labkit.tools import SHELLCHECK
 from sealcluster.core import ops
+from sealcluster.core.ports import Fence
 from sealcluster.host import scripts
-from sealcluster.host.operations import recipe
-
-FOLDER = resources.files("sealcluster.host").joinpath("scripts")
-NAMES = sorted(f.name.removesuffix(".sh") for f in FOLDER.iterdir() if f.name.endswith(".sh"))
-
-# SC2154, SC2034: the values of a script stand in what is put before it. SC2015: `a && b || fail` ends the script in `fail`.
-# SC1090, SC1091: files that exist on the host only.
-EXCLUDED = "SC2154,SC2034,SC2015,SC1090,SC1091"
-
-BASH = ("fetch_tcp", "offer_parts", "exchange_parts")
-"""Scripts that need more than a POSIX shell."""
-
-EXAMPLES = {
-    ops.Claim: ops.Claim("c1", "m1", "m1", ("6443", "2379-2381")),
-    ops.InstallRootfs: ops.InstallRootfs("/r", ("a" * 64,), (ops.File("etc/x", b"x"),)),
-    ops.FetchParts: ops.FetchParts("10.0.0.1:5000", "repo", ("a" * 64,), "admin", "hunter22"),
-    ops.OfferParts: ops.OfferParts("10.0.0.2", 5001, "hunter22"),
-    ops.ExchangeParts: ops.ExchangeParts(
-        ops.OfferParts("10.0.0.2", 5001, "hunter22"), (ops.Pieces("a" * 64, 3, ("b" * 64,)),), ("10.0.0.3",), "10.0.0.1"
-    ),
-    ops.CommitRegistry: ops.CommitRegistry(
-        "/r",
-        ("a" * 64,),
-        (("p/link", "sha256:" + "b" * 64),),
-        ("c" * 64,),
-        "parts",
-        versions=(("v1.34.4", ("p/link",)),),
-        running=("v1.33.1",),
-    ),
-    ops.WriteHosts: ops.WriteHosts((("10.0.0.1", "sealos.hub"),)),
-    ops.HoldAddress: ops.HoldAddress("10.0.0.100", unused=True),
-    ops.RunScript: ops.RunScript("/r/scripts", "init.sh $x", {"x": "hunter22"}),
-    ops.PrepareRegistry: ops.PrepareRegistry("/var/lib/registry", "/r/registry", "/r/etc/htpasswd", "admin:hunter22"),
-    ops.PullImages: ops.PullImages("/r", "v1.34.4", "worker", ("lvscare:v1",)),
-    ops.GenerateCSRs: ops.GenerateCSRs("/r", b"token: hunter22", (ops.File("/etc/kubernetes/pki/ca.key", b"hunter22"),)),
-    ops.InstallCertificates: ops.InstallCertificates({"apiserver": "PEM", "admin.conf": "PEM"}, "CA", "https://a:6443"),
-    ops.KubeadmInit: ops.KubeadmInit(b"token: hunter22", (ops.File("/etc/x", b"hunter22"),)),
-    ops.KubeadmJoin: ops.KubeadmJoin(b"token: hunter22"),
-    ops.KubeadmUpgrade: ops.KubeadmUpgrade("/r", "v1.34.4", "m1", "control-plane", first=True),
-    ops.KubeadmConfigure: ops.KubeadmConfigure("/r", "m1", b"token: hunter22"),
-    ops.KubeadmReset: ops.KubeadmReset(),
-    ops.PutFiles: ops.PutFiles((ops.File("/etc/x", b"hunter22"),), ("/etc/y",)),
-    ops.Guest: ops.Guest("/w", ("true $x",), {"x": "hunter22"}, ("a" * 64,), (ops.File("x", b"hunter22"),)),
-    ops.EtcdMember: ops.EtcdMember("remove", "abc"),
-    ops.TakeSnapshot: ops.TakeSnapshot("v1.34.4", 5),
-    ops.StopControlPlane: ops.StopControlPlane(),
-    ops.RestoreSnapshot: ops.RestoreSnapshot(12),
-    ops.StartEtcdMember: ops.StartEtcdMember((("m1", "https://10.0.0.1:2380"),)),
-    ops.Reboot: ops.Reboot("b007"),
-    ops.StartUnits: ops.StartUnits(("kubelet",)),
-    ops.RestartPods: ops.RestartPods(("kube-scheduler",)),
-    ops.RequestKubeletCertificates: ops.RequestKubeletCertificates("/r", b"token: hunter22"),
-    ops.ConnectKubelet: ops.ConnectKubelet("https://x:6443"),
-    ops.InstallKubeletCertificates: ops.InstallKubeletCertificates({"client": "PEM"}, "CA", (ops.File("/etc/x", b"hunter22"),)),
-    ops.TrustAuthorities: ops.TrustAuthorities((ops.File("/etc/x", b"hunter22"),), "CA"),
-    ops.KeepManifests: ops.KeepManifests((("etcd.yaml", "a" * 64),)),
-    ops.RestoreManifests: ops.RestoreManifests(("kube-scheduler.yaml",)),
-    ops.CleanHost: ops.CleanHost("/r", ("clean.sh",), {"x": "hunter22"}, ("sealos.hub",)),
-}
+from sealcluster.host.jobs import JobAttempt
+from sealcluster.host.operations import SHARED, recipe
+from simulator.model.interpreter import MODELS
 
 
-@pytest.mark.parametrize("name", NAMES)
+def names_in(folder):
+    return sorted(f.name.removesuffix(".sh") for f in resources.files("sealcluster.host").joinpath("scripts", folder).iterdir())
+
+
+LIBRARIES, OPERATIONS, PROGRAMS = map(names_in, scripts.FOLDERS)
+NAMES = [*LIBRARIES, *OPERATIONS, *PROGRAMS]
+BASH = [name for name in PROGRAMS if scripts.source(name).startswith("#!/bin/bash")]
+KINDS = pytest.mark.parametrize("kind", ops.DECLARATIONS, ids=lambda kind: kind.__name__)
+SECRET = "hunter22"
+
+JOB_VARIABLES = ("R", "N", "PATH", "d", "step", "digest", "attempt", "flush")
+FUNCTION = re.compile(r"(?ms)^(\w+)\(\) [{(]$.*?^[})]$\n")
+
+
+def example(hint, text="word"):
+    """A value of this type with something in every field."""
+    if dataclasses.is_dataclass(hint):
+        hints = get_type_hints(hint)
+        return hint(**{f.name: example(hints[f.name], text if f.repr else SECRET) for f in dataclasses.fields(hint)})
+    arguments = [argument for argument in get_args(hint) if argument is not ...]
+    if get_origin(hint) is tuple:
+        return tuple(example(argument, text) for argument in arguments)
+    if get_origin(hint) is Mapping:
+        return {"word": example(arguments[1], text)}
+    if arguments:  # an optional value
+        return example(arguments[0], text)
+    return {str: text, bytes: text.encode(), int: 1, float: 1.0, bool: True}[hint]
+
+
+def with_defaults(op):
+    """The operation with only the fields that it requires."""
+    required = [f for f in dataclasses.fields(op) if f.default is f.default_factory is dataclasses.MISSING]
+    return type(op)(**{f.name: getattr(op, f.name) for f in required})
+
+
+def sent(op):
+    """Names of an operation's variables, and of its files and directories in `in/`."""
+    inputs = op.inputs()
+    files = {"/".join(path.split("/")[:2]) for path in inputs.files}
+    return {*inputs.values, *files, *([] if inputs.placed is None else ["in/files"])}
+
+
+def without_comments(text):
+    return re.sub(r"(?m)(^\s*#|\s# ).*$", "", text)
+
+
+def reachable(name):
+    """The text of a script after its libraries, without those of their functions that it never calls."""
+    libraries = scripts.with_libraries(*(["env", *SHARED] if name in OPERATIONS else []), name)[:-1]
+    text = "".join(map(scripts.source, libraries))
+    own = scripts.source(name).removeprefix("#!/bin/bash\n")
+    while True:
+        words = re.findall(r"(?<![\w/$])\w+", without_comments(text + own))
+        unused = [function[0] for function in FUNCTION.finditer(text) if words.count(function[1]) == 1]
+        if not unused:
+            return text + own
+        for function in unused:
+            text = text.replace(function, "")
+
+
+def variables(name):
+    return [word for word in scripts.header(name, "Inputs") if not word.startswith("in/")]
+
+
+def shellcheck(name, text):
+    # SC2015: `a && b || fail` ends the script in `fail`. SC1090, SC1091: files that exist on the host only.
+    # SC2034: a library sets variables that only some of its users read.
+    # SC2329: `reachable` keeps a function whose name is also a word in a message.
+    excluded = "SC2015,SC1090,SC1091,SC2034,SC2329"
+    given = [*variables(name), *(JOB_VARIABLES if name in OPERATIONS else ())]
+    text = "".join(f"{variable}=$(given)\n" for variable in given) + text
+    text = re.sub(r'(?<=\[ )-[nz] (?="\$)', "-e ", text)  # shellcheck takes a variable that is tested for emptiness as set
+    command = [SHELLCHECK, "-s", "bash" if name in BASH else "sh", "-e", excluded, "-o", "check-unassigned-uppercase", "-"]
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("name", [*OPERATIONS, *PROGRAMS])
 def test_shellcheck_finds_nothing(name):
-    shell = "bash" if name in BASH else "sh"
-    path = str(FOLDER.joinpath(f"{name}.sh"))
-    done = subprocess.run([SHELLCHECK, "-s", shell, "-e", EXCLUDED, path], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert not (found := shellcheck(name, reachable(name))), found
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong"), [("$server", "$sever"), ("$R/", "$ROOT/"), ("restart_kubelet\n", '[ -z "$hardend" ] || restart_kubelet\n')]
+)
+def test_shellcheck_finds_a_misspelt_variable(right, wrong):
+    assert "SC215" in shellcheck("op_connect_kubelet", reachable("op_connect_kubelet").replace(right, wrong))
+
+
+def test_a_misspelt_variable_ends_a_job_before_its_command_runs(tmp_path):
+    attempt = JobAttempt("m1", ops.Job("step", "d", ops.ConnectKubelet("https://x")), 1, Fence("c", 1))
+    (tmp_path / "in").mkdir()
+    (tmp_path / "in/vars").write_text("sever=https://x\n")
+    (tmp_path / "etc/kubernetes").mkdir(parents=True)
+    (tmp_path / "etc/kubernetes/kubelet.conf").write_text("server: old\n")
+    script = attempt.files(scripts.Layout(str(tmp_path)))._files["run"]
+    done = subprocess.run(["sh"], input=script, cwd=tmp_path, capture_output=True, check=False)
+    assert done.returncode != 0
+    assert b"server: " in done.stderr
+    assert (tmp_path / "etc/kubernetes/kubelet.conf").read_text() == "server: old\n"
 
 
 @pytest.mark.parametrize("shell", [s for s in ("dash", "bash", "busybox sh") if shutil.which(s.split()[0])])
@@ -89,30 +130,59 @@ def test_every_shell_can_parse_the_scripts(shell):
             subprocess.run([*shell.split(), "-n"], input=scripts.load(name).encode(), check=True)
 
 
-def test_every_op_has_a_recipe():
-    assert {type(example) for example in EXAMPLES.values()} == set(get_args(ops.Op))
-    for example in EXAMPLES.values():
-        assert all(name in NAMES for name in recipe(example).scripts)
+def test_every_script_says_what_it_does_and_takes():
+    assert len(set(NAMES)) == len(NAMES)
+    for name in NAMES:
+        assert re.match(r"(#!.*\n)?# (?!Uses:|Inputs:|shellcheck)", scripts.source(name)), f"{name} must begin with what it does"
+        assert name in LIBRARIES or "\n# Inputs: " in scripts.source(name), f"{name} lacks the line `# Inputs:`"
+        assert set(scripts.header(name, "Uses")) <= set(LIBRARIES), name
 
 
-@pytest.mark.parametrize("example", EXAMPLES.values(), ids=lambda e: type(e).__name__)
-def test_no_secret_is_part_of_a_script(example):
-    assert all("hunter22" not in scripts.load(name) for name in recipe(example).scripts)
-    assert "hunter22" not in repr(example)
+def test_every_operation_has_a_script_and_a_model():
+    assert sorted(declaration.script for declaration in ops.DECLARATIONS.values()) == OPERATIONS
+    exported = {kind for kind in vars(ops).values() if isinstance(kind, type) and ops.Op in kind.__bases__}
+    assert exported == set(ops.DECLARATIONS) == set(MODELS)
 
 
-@pytest.mark.parametrize("example", EXAMPLES.values(), ids=lambda e: type(e).__name__)
-def test_every_operation_sends_its_inputs(example):
-    if not dataclasses.fields(example):
-        return
-    assert len(recipe(example).inputs.tar()) > 1024
+@KINDS
+def test_a_script_names_the_inputs_that_python_sends(kind):
+    op = example(kind)
+    named = set(scripts.header(ops.DECLARATIONS[kind].script, "Inputs"))
+    assert sent(op) == named
+    assert set(op.inputs().values) == set(with_defaults(op).inputs().values), "a variable is sent only at times"
+    assert sent(with_defaults(op)) <= named
+    assert not named & {*JOB_VARIABLES, "S"}, "an input would overwrite a variable of the job"
 
 
-text = st.text(alphabet=st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=30)
+def test_a_program_refuses_other_values_than_its_inputs():
+    with pytest.raises(TypeError, match=r"missing\.sh.*'tre', 'tree'"):
+        scripts.program("missing", {"R": "", "tre": ""})
+
+
+@pytest.mark.parametrize("name", [*OPERATIONS, *PROGRAMS])
+def test_a_script_reads_its_variables_and_has_the_functions_that_it_calls(name):
+    text = without_comments(reachable(name))
+    assert [
+        variable for variable in variables(name) if not re.search(rf"\$\{{?{variable}\b|\(\(.*\b{variable}\b|export {variable}", text)
+    ] == []
+    known = {function[1] for library in LIBRARIES for function in FUNCTION.finditer(scripts.source(library))}
+    commands = set(re.findall(r"(?m)(?:^|[;&|{!]|\$\(|\b(?:if|then|else|until|while|do))[ \t]*(\w+)(?=[ \t;)]|$)", text))
+    assert commands & known - set(re.findall(r"(?m)^\s*(\w+)\(\)", text)) == set(), "`# Uses:` lacks the library of these"
+
+
+@KINDS
+def test_no_secret_is_part_of_a_script(kind):
+    op = example(kind)
+    prepared = recipe(op)
+    assert SECRET not in scripts.assemble(op.inputs().values, *prepared.scripts)
+    assert SECRET not in repr(op)
+
+
+values = st.text(alphabet=st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=30)
 
 
 @settings(max_examples=40, deadline=None)
-@given(st.dictionaries(st.from_regex(r"\A[A-Z_][A-Z0-9_]{3,10}\Z"), text, max_size=5))
+@given(st.dictionaries(st.from_regex(r"\A[A-Z_][A-Z0-9_]{3,10}\Z"), values, max_size=5))
 def test_exports_keep_their_values(env):
     names = "".join(f'printf "%s\\0" "${name}"\n' for name in sorted(env))
     done = subprocess.run(["sh", "-c", scripts.exports(env) + names], capture_output=True, check=True, env={"PATH": "/bin"})

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from sealcluster.pki.kubeconfigs import COMPLETE_AWK, completion_values
+from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
 
 AWKS = [command for command in (["mawk"], ["gawk", "--posix"], ["busybox", "awk"], ["awk"]) if shutil.which(command[0])]
 FRESH = """\
@@ -28,6 +28,10 @@ users:
   user:
     client-key-data: S0VZ
 """
+
+
+def completion_values(ca, certificate):
+    return {"ca": one_line(ca), "certificate": one_line(certificate)}
 
 
 def complete(awk, text, values):

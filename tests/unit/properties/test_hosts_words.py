@@ -87,10 +87,10 @@ def look(answer, monkeypatch_nonce="N"):
 
 @pytest.fixture(autouse=True, scope="module")
 def known_nonce():
-    before = host_port.nonce, transfer.nonce
-    host_port.nonce = transfer.nonce = lambda: "N"
+    before = host_port.nonce
+    host_port.nonce = lambda: "N"
     yield
-    host_port.nonce, transfer.nonce = before
+    host_port.nonce = before
 
 
 def check(facts):

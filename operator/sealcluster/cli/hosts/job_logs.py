@@ -19,7 +19,7 @@ from sealcluster.cli.log_files import redact
 from sealcluster.cli.state.records import Records
 from sealcluster.core.authorities import keys
 from sealcluster.core.errors import SealError
-from sealcluster.host.operations import secret_values
+from sealcluster.core.ops import secret_values
 from sealcluster.pki.encryption import encryption_keys
 from sealcluster.ssh.redact import Redactor
 

@@ -1,0 +1,176 @@
+"""Operations that bring the content of images to a host."""
+
+from __future__ import annotations
+
+import base64
+from dataclasses import dataclass, field
+
+from sealcluster.core.ops.declaration import Op, operation, whole
+from sealcluster.core.ops.inputs import File, Inputs, Program, Value, checked_path, tar_of, words
+
+PIECE = 1 << 20
+"""Bytes of the pieces in which hosts exchange parts."""
+
+
+@operation(script="op_install_rootfs", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class InstallRootfs(Op):
+    """Unpack parts (tar, gzip) from the store and write rendered files below `root`, except in `registry/`.
+
+    Removes files of an earlier image that the new one does not have. Unless `keep_parts` is True, it then removes the parts from the store.
+    """
+
+    root: str
+    parts: tuple[str, ...]
+    files: tuple[File, ...] = ()
+    """Paths relative to `root`."""
+    keep_parts: bool = False
+
+    def inputs(self) -> Inputs:
+        return Inputs({"root": self.root, "parts": self.parts, "keep_parts": self.keep_parts}).put_files(self.files)
+
+
+@operation(script="op_fetch_parts", repeatable=True, secrets={"password": whole}, unit="")
+@dataclass(frozen=True, slots=True)
+class FetchParts(Op):
+    """Download parts by digest from a registry (`GET /v2/<repository>/blobs/sha256:<hex>`), verify and store them."""
+
+    server: str
+    """host:port. Plain HTTP, inside the hosts' own network."""
+    repository: str
+    digests: tuple[str, ...]
+    username: str = ""
+    password: str = field(default="", repr=False)
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"server": self.server, "repository": self.repository, "digests": self.digests})
+        # Print only errors, and abort connections that hang.
+        config = "fail\nsilent\nshow-error\nconnect-timeout = 10\nspeed-limit = 1000\nspeed-time = 60\nretry = 2\n"
+        header = ""
+        if self.username:
+            header = "Authorization: Basic " + base64.b64encode(f"{self.username}:{self.password}".encode()).decode()
+            config += f'header = "{header}"\n'
+        return inputs.put("in/curlrc", config).put("in/header", header).put("in/fetch_tcp", Program("fetch_tcp"))
+
+
+@dataclass(frozen=True, slots=True)
+class Pieces:
+    """A part with the digests (SHA-256, hex) of its pieces, each of PIECE bytes but the last."""
+
+    part: str
+    size: int
+    digests: tuple[str, ...]
+
+
+@operation(script="op_offer_parts", repeatable=True, secrets={"token": whole}, unit="")
+@dataclass(frozen=True, slots=True)
+class OfferParts(Op):
+    """Let other hosts of the cluster download the parts in the store, also those that are still being received. Ends by itself when nobody asks any more."""
+
+    address: str
+    """Where the host offers them. Plain TCP, inside the hosts' own network."""
+    port: int
+    token: str = field(repr=False)
+    """Only those who know it get anything."""
+    tree: str = ""
+    """The registry's docker-distribution directory, whose blobs are offered too."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"address": self.address, "port": self.port, "tree": self.tree, "piece_size": PIECE})
+        return inputs.put("in/token", self.token + "\n").put("in/offer_parts", Program("offer_parts"))
+
+
+@operation(script="op_exchange_parts", repeatable=True, secrets={"offer": lambda offer: [offer.token]}, unit="")
+@dataclass(frozen=True, slots=True)
+class ExchangeParts(Op):
+    """Download parts from several other hosts, piece by piece, and offer them like `OfferParts`. Parts that no source has stay missing: no failure."""
+
+    offer: OfferParts
+    """The port and the token are the same on all hosts."""
+    parts: tuple[Pieces, ...]
+    sources: tuple[str, ...]
+    """Addresses of other hosts."""
+    reserve: str = ""
+    """Address of a host that is only asked while the others have nothing new."""
+
+    def inputs(self) -> Inputs:
+        inputs = self.offer.inputs()
+        inputs.values |= {"sources": words(self.sources), "reserve": self.reserve}
+        lines = "".join(f"{part.part} {part.size} {' '.join(part.digests)}\n" for part in self.parts)
+        return inputs.put("in/parts", lines).put("in/exchange_parts", Program("exchange_parts"))
+
+
+@operation(script="op_commit_registry", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class CommitRegistry(Op):
+    """Add blobs from the store and link files to the docker-distribution directory `root`.
+
+    `blobs` are moved from the store. `links` maps paths below `root` to digests, the content of the link files. `parts` stay in the store and are
+    also offered as blobs of `parts_repository`, instead of earlier ones. `indexes` are blobs that the operation itself brings, as (digest, text).
+    """
+
+    root: str
+    blobs: tuple[str, ...]
+    links: tuple[tuple[str, str], ...]
+    parts: tuple[str, ...] = ()
+    parts_repository: str = ""
+    indexes: tuple[tuple[str, str], ...] = ()
+    versions: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    """By Kubernetes version: those of the links that came with it. They go with the first operation for which no host runs it any more."""
+    running: tuple[str, ...] = ()
+    """Kubernetes versions that hosts run. Empty while unknown: nothing is removed."""
+
+    def inputs(self) -> Inputs:
+        links = {path: digest if digest.startswith("sha256:") else f"sha256:{digest}" for path, digest in self.links}
+        for part in self.parts:
+            links[f"docker/registry/v2/repositories/{self.parts_repository}/_layers/sha256/{part}/link"] = f"sha256:{part}"
+        archive = tar_of({checked_path(path): digest.encode() for path, digest in links.items()}, 0o644)
+        values = {"root": self.root, "blobs": self.blobs, "parts": self.parts, "indexes": tuple(digest for digest, _ in self.indexes)}
+        inputs = Inputs(
+            {
+                **values,
+                "offered": self.parts_repository,
+                "versions": tuple(version for version, _ in self.versions),
+                "running": self.running,
+            }
+        )
+        for version, paths in self.versions:
+            inputs.put(f"in/versions/{version}", "".join(f"{path}\n" for path in paths))
+        for digest, text in self.indexes:
+            inputs.put(f"in/indexes/{digest}", text)
+        return inputs.put("in/links.tar", archive)
+
+
+@operation(script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="")
+@dataclass(frozen=True, slots=True)
+class PrepareRegistry(Op):
+    """Link the registry's data directory to `tree` and write the htpasswd file. Runs before the image's init-registry script."""
+
+    data: str
+    tree: str
+    htpasswd_path: str
+    htpasswd: str = field(repr=False)
+
+    def inputs(self) -> Inputs:
+        file = File(self.htpasswd_path, self.htpasswd.rstrip("\n").encode() + b"\n", 0o600)
+        return Inputs({"data": self.data, "tree": self.tree}).put_files((file,))
+
+
+@operation(script="op_pull_images", repeatable=True, secrets={}, unit="containerd")
+@dataclass(frozen=True, slots=True)
+class PullImages(Op):
+    """Pull the container images of a role, several at a time: kubeadm's own list, filtered by `role`, and `images`."""
+
+    root: str
+    version: str
+    role: str
+    """``control-plane``: all images of kubeadm; ``worker``: only kube-proxy and pause."""
+    images: tuple[str, ...] = ()
+    layers: tuple[str, ...] = ()
+    """Blobs in the store that containerd gets first, so that it does not download them. They are deleted at the end."""
+    optional: tuple[str, ...] = ()
+    """More images that these layers belong to. Where one fails, kubelet pulls it when a pod needs it."""
+
+    def inputs(self) -> Inputs:
+        values: dict[str, Value] = {"root": self.root, "version": self.version, "role": self.role}
+        return Inputs({**values, "images": self.images, "layers": self.layers, "optional": self.optional})

@@ -1,0 +1,106 @@
+"""How an operation on a host is declared.
+
+    @operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="kubelet")
+    @dataclass(frozen=True, slots=True)
+    class ConnectKubelet(Op):
+        server: str
+
+        def inputs(self) -> Inputs:
+            return Inputs({"server": self.server})
+
+Nothing has a default. The script's header names its libraries and its inputs (see `host/scripts.py`).
+"""
+
+from __future__ import annotations
+
+import re
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, fields
+from typing import Any, TypeVar
+
+from sealcluster.core.ops.inputs import File, Inputs
+
+_SECRET_NAME = re.compile(r"passw|secret|token|credential|apikey|api_key|private", re.IGNORECASE)
+_CONFIG_LINE = re.compile(rb"(?im)^[\s-]*(?:token|certificateKey|password|tlsBootstrapToken)\s*:\s*[\"']?([^\s\"'#]+)")
+
+SecretsOfFields = Mapping[str, Callable[[Any], Iterable[str]]]
+
+
+@dataclass(frozen=True, slots=True)
+class Op(ABC):
+    """An operation on a host."""
+
+    @abstractmethod
+    def inputs(self) -> Inputs:
+        """What the operation's script is given."""
+
+
+@dataclass(frozen=True, slots=True)
+class Declaration:
+    """What is always true of an operation."""
+
+    script: str
+    """Name of its script in `host/scripts/operations`."""
+    repeatable: bool
+    """True if it can safely run twice, so that its journal lines need not survive a power loss. Its script must flush the
+    files, trees and keys that it writes, because facts cannot tell whether their content survived."""
+    secrets: SecretsOfFields
+    """By field: finds the values in it that are masked in the job's log. Every field with ``repr=False`` must be here."""
+    unit: str | Callable[[Any], str]
+    """The systemd service (without suffix) whose log explains a failure, or a function of the operation that names it.
+    Empty for none."""
+
+
+DECLARATIONS: dict[type[Op], Declaration] = {}
+
+_Kind = TypeVar("_Kind", bound=type[Op])
+
+
+def operation(*, script: str, repeatable: bool, secrets: SecretsOfFields, unit: str | Callable[[Any], str]) -> Callable[[_Kind], _Kind]:
+    """Declare an operation. `Declaration` explains the arguments."""
+
+    def declare(kind: _Kind) -> _Kind:
+        hidden = {field.name for field in fields(kind) if not field.repr}
+        if forgotten := hidden - secrets.keys():
+            raise TypeError(f"declaring {kind.__name__}: `secrets` must say what to mask in {sorted(forgotten)}")
+        DECLARATIONS[kind] = Declaration(script, repeatable, secrets, unit)
+        return kind
+
+    return declare
+
+
+def is_repeatable(op: Op) -> bool:
+    """See `Declaration.repeatable`."""
+    return DECLARATIONS[type(op)].repeatable
+
+
+def secrets_of(op: Op) -> list[str]:
+    """Secret values in the fields of an operation."""
+    return [value for name, find in DECLARATIONS[type(op)].secrets.items() for value in find(getattr(op, name))]
+
+
+def unit_of(op: Op) -> str:
+    """See `Declaration.unit`."""
+    unit = DECLARATIONS[type(op)].unit
+    return unit if isinstance(unit, str) else unit(op)
+
+
+def whole(value: str) -> list[str]:
+    """The field is a secret as a whole."""
+    return [value]
+
+
+def secret_values(env: Mapping[str, str]) -> list[str]:
+    """Values of environment variables whose names suggest a secret."""
+    return [value for name, value in env.items() if _SECRET_NAME.search(name)]
+
+
+def tokens_in(config: bytes) -> list[str]:
+    """Tokens, keys and passwords in a configuration of kubeadm."""
+    return [value.decode(errors="replace") for value in _CONFIG_LINE.findall(config)]
+
+
+def private_keys(files: Sequence[File]) -> list[str]:
+    """Contents of the key files among these."""
+    return [file.content.decode(errors="replace") for file in files if file.path.endswith(".key")]

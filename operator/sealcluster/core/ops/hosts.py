@@ -1,0 +1,187 @@
+"""Operations on a host itself: its claim, files, services and scripts, and its cleaning."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from sealcluster.core.ops.declaration import Op, operation, secret_values
+from sealcluster.core.ops.inputs import Exports, File, Inputs, Program, Value, checked_path, word, words
+from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
+
+HOSTS_COPY = "/var/lib/sealcluster/hosts"
+"""Directory with the copy of our block in /etc/hosts, and the script that restores it."""
+HOSTS_DROP_IN = "/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf"
+_HOSTS_DROP_IN = f"""\
+# SealCluster: restores its entries in /etc/hosts before the kubelet starts. cloud-init may rewrite that file at boot.
+[Unit]
+After=cloud-init.service cloud-init-network.service
+
+[Service]
+ExecStartPre=-/bin/sh {HOSTS_COPY}/restore.sh
+""".encode()
+
+_ADDRESS_UNIT = f"""\
+[Unit]
+Description=SealCluster: address of the control plane
+After=network.target
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=/bin/bash {ADDRESS_FILES[0]}
+Restart=always
+RestartSec=1
+
+[Install]
+WantedBy=multi-user.target
+""".encode()
+
+
+@operation(script="op_claim", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class Claim(Op):
+    """Write the owner file and create the working directories. Refused if the host belongs to another cluster (exit code 77)."""
+
+    cluster_id: str
+    name: str
+    hostname: str | None = None
+    ports: tuple[str, ...] = ()
+    """Ports and ranges (``2379-2381``) that no outgoing connection of the host may use from now on."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"cluster": self.cluster_id, "name": self.name, "hostname": self.hostname or "", "ports": ",".join(self.ports)})
+
+
+@operation(script="op_write_hosts", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class WriteHosts(Op):
+    """Replace our marked block in /etc/hosts. All other lines stay. Without entries, the block is removed."""
+
+    entries: tuple[tuple[str, str], ...]
+    """(address, name)."""
+
+    def inputs(self) -> Inputs:
+        block = "".join(f"{word(address)} {word(name)}\n" for address, name in self.entries)
+        inputs = Inputs().put("in/block", block).place(f"{HOSTS_COPY}/in/block", block)
+        inputs.place(f"{HOSTS_COPY}/restore.sh", Program("restore_hosts"))
+        return inputs.place(HOSTS_DROP_IN, _HOSTS_DROP_IN, 0o644)
+
+
+@operation(script="op_hold_address", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class HoldAddress(Op):
+    """Run the service that gives this host the control plane's address while the host leads etcd. Without an address, the service is removed."""
+
+    address: str = ""
+    port: int = 6443
+    """Port of the API servers."""
+    unused: bool = False
+    """True if no host of the cluster can have the address yet. The job fails if another machine answers for it."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"address": self.address, "unused": self.unused, "unit": f"{ADDRESS_UNIT}.service"})
+        if not self.address:
+            return inputs.put("in/remove", "".join(f"{path}\n" for path in ADDRESS_FILES)).put_files(())
+        inputs.place(ADDRESS_FILES[0], Program("hold_address", {"R": "", "address": self.address, "port": self.port}))
+        return inputs.place(ADDRESS_FILES[1], _ADDRESS_UNIT, 0o644).put("in/remove", "")
+
+
+@operation(script="op_put_files", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class PutFiles(Op):
+    """Write files and record them as managed, so that drift is detected by digest. Files in `remove` are deleted and no longer managed."""
+
+    files: tuple[File, ...] = ()
+    remove: tuple[str, ...] = ()
+
+    def inputs(self) -> Inputs:
+        for path in self.remove:
+            checked_path(path)
+        return Inputs().put("in/remove", "".join(f"{path}\n" for path in self.remove)).put_files(self.files)
+
+
+@operation(script="op_run_script", repeatable=False, secrets={"env": secret_values}, unit=lambda op: op.unit)
+@dataclass(frozen=True, slots=True)
+class RunScript(Op):
+    """Run an image's script as sealos does: ``cd <cwd>; export env; bash <text>``. Not idempotent, so the journal must record it."""
+
+    cwd: str
+    text: str
+    """Value of the label, such as ``init-cri.sh $registryDomain $registryPort && bash init.sh``. Bash expands the variables from `env`."""
+    env: Mapping[str, str] = field(default_factory=dict, repr=False)
+    unit: str = ""
+    """The systemd service that the script starts. Its log explains a failure."""
+    joined: bool = False
+    """The host is part of a cluster: kubelet is stopped while the script runs. If the script installs another containerd, all containers start anew."""
+    hardened: bool = False
+    """As for `KubeadmInit`. Only for joined hosts: the script writes kubelet's unit again."""
+    ports: tuple[str, ...] = ()
+    """As for `Claim`. Hosts that an earlier release claimed have none yet."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"cwd": self.cwd, "joined": self.joined, "hardened": self.hardened, "ports": ",".join(self.ports)})
+        return inputs.put("in/env", Exports(self.env)).put("in/command", f"bash {self.text}\n")
+
+
+@operation(script="op_guest", repeatable=False, secrets={"env": secret_values}, unit="")
+@dataclass(frozen=True, slots=True)
+class Guest(Op):
+    """Unpack the parts of an image into `workdir` and run the image's commands in order. Stops at the first one that fails."""
+
+    workdir: str
+    commands: tuple[str, ...]
+    env: Mapping[str, str] = field(default_factory=dict, repr=False)
+    parts: tuple[str, ...] = ()
+    files: tuple[File, ...] = ()
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"workdir": self.workdir, "parts": self.parts}).put_files(self.files)
+        return inputs.put_commands(self.commands, self.env)
+
+
+@operation(script="op_start_units", repeatable=True, secrets={}, unit=lambda op: op.units[-1] if op.units else "")
+@dataclass(frozen=True, slots=True)
+class StartUnits(Op):
+    """Start stopped or failed systemd units, in this order."""
+
+    units: tuple[str, ...]
+
+    def inputs(self) -> Inputs:
+        return Inputs({"units": words(self.units)})
+
+
+@operation(script="op_reboot", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class Reboot(Op):
+    """Reboot the host a moment after this job has ended. Does nothing if the host has booted since it was observed."""
+
+    boot_id: str
+    """As observed."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"boot_id": self.boot_id})
+
+
+@operation(script="op_clean_host", repeatable=False, secrets={"env": secret_values}, unit="")
+@dataclass(frozen=True, slots=True)
+class CleanHost(Op):
+    """Undo all changes: kubeadm reset, the image's clean scripts, links, rules, mounts, units and files. Journal and owner file go last."""
+
+    root: str
+    scripts: tuple[str, ...] = ()
+    """Values of the labels with clean scripts, in order. They run in ``<root>/scripts`` if they exist there."""
+    env: Mapping[str, str] = field(default_factory=dict, repr=False)
+    hosts_names: tuple[str, ...] = ()
+    """Host names whose lines in /etc/hosts are removed, even outside our block."""
+    subnets: tuple[str, ...] = ()
+    """Pod networks. Routes that a network plugin added to them are removed."""
+
+    def inputs(self) -> Inputs:
+        vip = self.env.get("defaultVIP", "")
+        values: dict[str, Value] = {
+            "root": self.root,
+            "hosts_names": words(self.hosts_names),
+            "vip_routes": word(vip) if vip else "",
+            "subnets": words(self.subnets),
+        }
+        return Inputs(values).put_commands([f"bash {text}" for text in self.scripts], self.env)

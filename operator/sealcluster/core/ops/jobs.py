@@ -1,0 +1,35 @@
+"""A job is one run of an operation."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sealcluster.core.ops.declaration import Op
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """One operation and its identity in the host's journal: `step` and `digest`. The digest covers all inputs of the result."""
+
+    step: str
+    digest: str
+    op: Op
+    timeout: float = 600.0
+    """Seconds after which the host stops the job (RuntimeMaxSec)."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobResult:
+    """Result of a job that ended."""
+
+    rc: int
+    """Exit code; 0: success."""
+    log: str = ""
+    """Last lines of the log."""
+    output: str = ""
+    """Data that the operation returns (see `GenerateCSRs`)."""
+    seconds: float = 0.0
+    unit: str = ""
+    """Systemd unit whose log may explain the failure; empty: none."""
+    unit_log: str = ""
+    """Last lines of the unit's log, if the job failed."""

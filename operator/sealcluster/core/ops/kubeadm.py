@@ -1,0 +1,160 @@
+"""Operations that run kubeadm, or look after the static pods and the kubelet that it has set up."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from sealcluster.core.ops.declaration import Op, operation, tokens_in
+from sealcluster.core.ops.inputs import File, Inputs, Value, word, words
+
+DISCOVERY_FILE = "in/discovery"
+"""Path of `KubeadmJoin.discovery` in the job's directory."""
+
+
+@operation(script="op_kubeadm_init", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
+@dataclass(frozen=True, slots=True)
+class KubeadmInit(Op):
+    """Run ``kubeadm init`` with this configuration. Never repeated without `KubeadmReset`."""
+
+    config: bytes = field(repr=False)
+    files: tuple[File, ...] = ()
+    directory: str = "/var/lib/sealos/data/default"
+    """The configuration is kept below it in `etc/kubeadm-init.yaml` (0600), for people and later upgrades."""
+    hardened: bool = False
+    """Then let only root read the kubelet's unit and configuration, and make the user `etcd` the owner of etcd's data directory."""
+    snapshot: str = ""
+    """Digest of a snapshot of etcd in the host's store. etcd then starts with its content, as a new cluster with this host as its only member."""
+    member: tuple[str, str] = ("", "")
+    """Name and peer URL of that member."""
+
+    def inputs(self) -> Inputs:
+        name, url = map(word, self.member) if self.snapshot else ("", "")
+        values: dict[str, Value] = {
+            "directory": self.directory,
+            "hardened": self.hardened,
+            "snapshot": self.snapshot,
+            "member": name,
+            "peer": url,
+        }
+        return Inputs(values).put("in/config", self.config).put_files(self.files)
+
+
+@operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
+@dataclass(frozen=True, slots=True)
+class KubeadmJoin(Op):
+    """Run ``kubeadm join`` with this configuration. Never repeated without `KubeadmReset`."""
+
+    config: bytes = field(repr=False)
+    role: str = "worker"
+    """``control-plane`` or ``worker``."""
+    files: tuple[File, ...] = ()
+    """Written before kubelet starts. On a worker, they are recorded as managed."""
+    discovery: bytes = b""
+    """Kubeconfig with the address and the CA of the cluster, which the configuration names as `DISCOVERY_FILE`."""
+    server: str = ""
+    """URL of the API server for kubelet on a control-plane host. Empty: the control-plane endpoint."""
+    hardened: bool = False
+    """As for `KubeadmInit`."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"role": self.role, "server": self.server, "hardened": self.hardened}).put("in/config", self.config)
+        return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
+
+
+@operation(script="op_kubeadm_upgrade", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class KubeadmUpgrade(Op):
+    """Run ``kubeadm upgrade`` with the kubeadm of the new root file system. Keeps certificates. Safe to repeat."""
+
+    root: str
+    version: str
+    """Kubernetes version, such as ``v1.34.4``."""
+    node: str
+    """Name of the host's Node."""
+    role: str = "worker"
+    """``control-plane`` or ``worker``."""
+    first: bool = False
+    """True on the first control-plane host: it also upgrades the cluster's configuration."""
+    parts: tuple[str, ...] = ()
+    """Parts in the store with another kubeadm to use instead, for a version that the host does not install. They are deleted at the end."""
+    patches: str = ""
+    """Directory on the host with the user's patches. kubeadm does not remember it from `init` or `join`."""
+
+    def inputs(self) -> Inputs:
+        values: dict[str, Value] = {"root": self.root, "version": self.version, "node": self.node, "role": self.role, "first": self.first}
+        return Inputs({**values, "parts": self.parts, "patches": self.patches, "images": ()})
+
+
+@operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in}, unit="")
+@dataclass(frozen=True, slots=True)
+class KubeadmConfigure(Op):
+    """Apply changed kubeadm documents to a joined host: its static pods and its kubelet. Keeps certificates. Safe to repeat."""
+
+    root: str
+    node: str
+    """Name of the host's Node."""
+    config: bytes = field(default=b"", repr=False)
+    """As for `KubeadmInit`. Only on control-plane hosts: they store it in the cluster, where all hosts read it."""
+    hardened: bool = False
+    """As for `KubeadmInit`."""
+    patches: str = ""
+    """As for `KubeadmUpgrade`."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches}).put(
+            "in/config", self.config
+        )
+
+
+@operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class KubeadmReset(Op):
+    """Undo ``kubeadm init`` or ``kubeadm join``: run ``kubeadm reset -f``, then remove manifests, PKI, kubeconfigs and etcd data."""
+
+    def inputs(self) -> Inputs:
+        return Inputs()
+
+
+@operation(script="op_restart_pods", repeatable=True, secrets={}, unit="kubelet")
+@dataclass(frozen=True, slots=True)
+class RestartPods(Op):
+    """Restart these containers of the control plane's static pods, and wait until they run again. Kubelet starts those that do not run."""
+
+    containers: tuple[str, ...]
+
+    def inputs(self) -> Inputs:
+        return Inputs({"containers": words(self.containers)})
+
+
+@operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class ConnectKubelet(Op):
+    """Let the kubelet use this URL of the API, then restart it."""
+
+    server: str
+
+    def inputs(self) -> Inputs:
+        return Inputs({"server": self.server})
+
+
+@operation(script="op_keep_manifests", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class KeepManifests(Op):
+    """Copy manifests of static pods that run well, so that they can be restored. A file that has changed since is left out."""
+
+    manifests: tuple[tuple[str, str], ...]
+    """(file name, sha256 hex)."""
+
+    def inputs(self) -> Inputs:
+        return Inputs().put("in/manifests", "".join(f"{digest} {word(name)}\n" for name, digest in self.manifests))
+
+
+@operation(script="op_restore_manifests", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class RestoreManifests(Op):
+    """Restore these manifests of static pods if they are missing, as they were when their pods last ran well."""
+
+    names: tuple[str, ...]
+
+    def inputs(self) -> Inputs:
+        return Inputs({"names": words(self.names)})

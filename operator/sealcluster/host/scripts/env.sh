@@ -1,1 +1,0 @@
-export PATH LC_ALL=C

@@ -1,0 +1,42 @@
+# Functions for every script. Variables: R (root prefix, empty outside tests), N (random word that marks our output lines).
+# S is the directory of our own files on the host.
+S=$R/var/lib/sealcluster
+
+# section <title>: starts a section of the output, which ends at the next title.
+section() {
+	printf '\n=%s %s\n' "$N" "$*"
+}
+
+# number <word>: is it a plain decimal number?
+number() {
+	case $1 in
+	'' | *[!0-9]*) return 1 ;;
+	esac
+}
+
+# job_lives <directory>: does the job's process run? It holds the lock in its directory. Between the start of its unit and taking that
+# lock, only systemd knows the job.
+job_lives() {
+	if [ -e "$1/lock" ] && ! flock -n "$1/lock" true; then
+		return 0
+	fi
+	case $(systemctl is-active "sealcluster-${1##*/}.service" 2>/dev/null) in
+	active | activating | deactivating | reloading) return 0 ;;
+	esac
+	return 1
+}
+
+# The latest journal entry of each step, in journal order. Timestamps cannot give the order, because clocks may jump.
+latest_entries() {
+	awk '$1 == "j1" && NF == 8 && $8 == "." { last[$4] = NR; line[NR] = $0 }
+		END { for (s in last) keep[last[s]] = 1; for (i = 1; i <= NR; i++) if (i in keep) print line[i] }' "$S/journal"
+}
+
+# unit_exists <name with suffix>: is there a unit file?
+unit_exists() {
+	for unit_file in "$R"/etc/systemd/system*/"$1" "$R"/run/systemd/system*/"$1" "$R"/run/systemd/generator*/"$1" "$R/run/systemd/transient/$1" \
+		"$R/usr/local/lib/systemd/system/$1" "$R/usr/lib/systemd/system/$1" "$R/lib/systemd/system/$1"; do
+		[ -e "$unit_file" ] && return 0
+	done
+	return 1
+}

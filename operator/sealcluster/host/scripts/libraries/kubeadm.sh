@@ -1,0 +1,192 @@
+# Functions for the scripts that run kubeadm or undo its work.
+# Uses: kubelet
+
+# PATH leads to the cluster's own kubeadm, installed by the image's init script.
+# Writes root's kubeconfig, unless somebody else's is there. The digest of ours is on record, because `kubeadm reset` deletes admin.conf.
+admin_kubeconfig() {
+	config=$R/root/.kube/config
+	if { [ -e "$config" ] || [ -L "$config" ]; } && ! our_kubeconfig; then
+		printf '%s is not from SealCluster and stays unchanged; to use kubectl here, set KUBECONFIG=/etc/kubernetes/admin.conf\n' "$config"
+		return 0
+	fi
+	mkdir -p "$R/root/.kube" && cp "$R/etc/kubernetes/admin.conf" "$config.new" && chmod 600 "$config.new" &&
+		sha256sum <"$config.new" >"$S/kubeconfig" && mv "$config.new" "$config"
+}
+
+# Is root's kubeconfig the one that we wrote? Earlier releases kept no record of it: there it is still a copy of admin.conf.
+our_kubeconfig() {
+	[ -s "$R/root/.kube/config" ] || return 1
+	cmp -s "$R/root/.kube/config" "$R/etc/kubernetes/admin.conf" || sha256sum <"$R/root/.kube/config" | cmp -s - "$S/kubeconfig"
+}
+
+# Removes root's kubeconfig if it is ours. Then removes the directory too, if it holds nothing but kubectl's cache.
+remove_kubeconfig() {
+	[ -e "$S/kubeconfig" ] || our_kubeconfig || return 0
+	! our_kubeconfig || rm -f "$R/root/.kube/config"
+	[ "$(ls -A "$R/root/.kube" 2>/dev/null)" != cache ] || rm -rf "$R/root/.kube/cache"
+	rmdir "$R/root/.kube" 2>/dev/null
+	rm -f "$S/kubeconfig"
+}
+
+# skipping <phase>: prints the flag that skips kubeadm's phase for kubeconfigs. They are complete by now, yet it would make a new key for each one, which
+# takes a second. The flag would replace a list in the user's configuration.
+skipping() {
+	grep -q '^skipPhases:' in/config || printf '%s\n' "--skip-phases=$1"
+}
+
+# Copies the static pod manifests that kubeadm wrote, so that deleted ones can be restored.
+keep_manifests() {
+	mkdir -p "$S/manifests" && chmod 700 "$S/manifests" || return 1
+	for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+		[ ! -e "$R/etc/kubernetes/manifests/$pod.yaml" ] || cp -p "$R/etc/kubernetes/manifests/$pod.yaml" "$S/manifests/" || return 1
+	done
+	flush_tree "$S/manifests"
+}
+
+# Protects the node's files and gives etcd's data directory an owner of its own. The cluster runs by now, and works without this too, so a failure
+# is only logged.
+harden() {
+	protect_node_files
+	own_etcd_data || printf 'the owner of the data directory of etcd stays unchanged\n' >&2
+}
+
+# etcd runs as root in its container and can write to a directory of any owner. With kubeadm's feature gate RootlessControlPlane, it runs as the
+# directory's owner: that one stays. The directory and the user are on record, so that a cleaned host is as it was.
+own_etcd_data() {
+	data=$(sed -n 's/^ *- --data-dir=//p' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null)
+	[ -n "$data" ] && [ "$(stat -c %u "$R$data")" = 0 ] || return 0
+	if ! getent passwd etcd >/dev/null; then
+		: >"$S/etcd-user" && useradd -r -U -M -d "$data" -s /usr/sbin/nologin etcd || return 1
+	fi
+	printf '%s\n' "$data" >"$S/etcd-data" && chown etcd:etcd "$R$data"
+}
+
+# Gives a data directory that outlives a reset, such as a mount point, back to root.
+disown_etcd_data() {
+	[ -s "$S/etcd-data" ] || return 0
+	read -r data <"$S/etcd-data"
+	[ ! -d "$R$data" ] || chown 0:0 "$R$data"
+	rm -f "$S/etcd-data"
+}
+
+# Unmounts volumes first and stops if one stays mounted: `kubeadm reset` and an image's clean scripts delete everything below
+# /var/lib/kubelet, and kubeadm misses mount points with spaces, which /proc/mounts escapes.
+reset_kubeadm() {
+	systemctl stop kubelet.service 2>/dev/null
+	remove_kubeconfig
+	unmount_below "$R/var/lib/kubelet"
+	points=$(mounts_below "$R/var/lib/kubelet" | tr '\n' ' ')
+	[ -z "$points" ] || fail "resetting: volumes cannot be unmounted: $points"
+	if command -v kubeadm >/dev/null 2>&1; then
+		# The time limit is needed because the last phase of `kubeadm reset` waits for etcd, which may have no quorum.
+		timeout -k 10 180 kubeadm reset -f >in/reset 2>&1 || cat in/reset
+	fi
+	# Static pods keep running without the kubelet and would continue to write.
+	if command -v crictl >/dev/null 2>&1 && systemctl is-active -q containerd.service; then
+		crictl pods -q 2>/dev/null | xargs -r crictl rmp -f >/dev/null 2>&1
+	fi
+	# Volumes of the pods that were just removed.
+	unmount_below "$R/var/lib/kubelet"
+	for path in "$R/etc/kubernetes/manifests" "$R/etc/kubernetes/pki" "$R/etc/kubernetes/tmp" "$R/var/lib/etcd" "$R/var/lib/kubelet"; do
+		remove_tree "$path"
+	done
+	disown_etcd_data
+	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests"
+}
+
+# The path of a directory as /proc/mounts escapes it.
+escaped_path() {
+	readlink -f "$1" | sed 's/\\/\\134/g; s/ /\\040/g'
+}
+
+# Mount points below a directory, as /proc/mounts escapes them, innermost first.
+mounts_below() {
+	[ -d "$1" ] || return 0
+	top=$(escaped_path "$1")
+	[ -n "$top" ] || return 1
+	top=$top/ awk 'index($2, ENVIRON["top"]) == 1 { print $2 }' /proc/mounts | sort -r
+}
+
+# `\040` and the like become `\0040`: otherwise printf would take a digit that follows as part of the number.
+unmount_below() {
+	mounts_below "$1" | sed 's/\\/\\0/g' | while read -r point; do
+		point=$(printf '%b.' "$point")
+		umount "${point%.}" 2>/dev/null || umount -l "${point%.}"
+	done
+}
+
+is_mount() {
+	[ -d "$1" ] && ! [ -L "$1" ] && grep -q -F -e " $(escaped_path "$1") " /proc/mounts
+}
+
+# remove_tree <directory>: refuses if something is mounted below it. If the directory itself is a mount point, only its content is removed.
+remove_tree() {
+	if ! points=$(mounts_below "$1") || [ -n "$points" ]; then
+		printf '%s is not removed: there are mounts below it: %s\n' "$1" "$points" >&2
+		return 1
+	fi
+	if is_mount "$1"; then
+		find "$1" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
+	else
+		rm -rf "$1"
+	fi
+}
+
+# removed <path>: is it removed, or an empty mount point?
+removed() {
+	[ ! -e "$1" ] || { is_mount "$1" && [ -z "$(ls -A "$1")" ]; }
+}
+
+# Before Kubernetes 1.35, `kubeadm upgrade node` takes the hostname for the name of the Node.
+as_node() {
+	if [ "$(cat /proc/sys/kernel/hostname)" = "$node" ]; then
+		"$@"
+	else
+		# shellcheck disable=SC2016 # the inner shell expands them
+		unshare --uts sh -c 'printf "%s\n" "$0" >/proc/sys/kernel/hostname && exec "$@"' "$node" "$@"
+	fi
+}
+
+# Without its patches, kubeadm would write static pods and settings of kubelet that lack them.
+require_patches() {
+	[ -z "$patches" ] || [ -d "$R$patches" ] ||
+		fail "applying kubeadm's patches: $patches (patches.directory in spec.kubeadm) is missing; restore it, or create it empty to drop the patches" 66
+}
+
+# kubeadm_upgrade <argument>...: runs `kubeadm upgrade` without these checks:
+# SystemVerification: kernels without a configuration file. CreateJob: its pod finds no place on a drained lone node.
+# ControlPlaneNodesReady: we have checked that, and a cordoned node is fine.
+# ImagePull: the images were pulled through the host's image service, which may know them by other names than containerd does.
+kubeadm_upgrade() {
+	as_node "$kubeadm" upgrade "$@" --certificate-renewal=false \
+		--ignore-preflight-errors=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull ${patches:+"--patches=$R$patches"}
+}
+
+# trust_in_kubeconfigs: makes in/ca (PEM in base64) the CA that the kubeconfigs in /etc/kubernetes trust, and root's copy of one.
+trust_in_kubeconfigs() {
+	remember_kubeconfig
+	for config in "$R"/etc/kubernetes/*.conf; do
+		[ -f "$config" ] || continue
+		# The file contains a private key, so it must never be readable by others.
+		if ! (umask 077 && awk -v ca="$(cat in/ca)" '$1 == "certificate-authority-data:" { sub(/data:.*/, "data: " ca) } { print }' "$config" >"$config.new") ||
+			! sync "$config.new" || ! mv -f "$config.new" "$config"; then
+			rm -f "$config.new"
+			fail "writing $config: the disk may be full: $(disk_usage "$R/etc/kubernetes")"
+		fi
+	done
+	follow_admin_kubeconfig
+}
+
+# remember_kubeconfig: notes whether root's kubeconfig is a copy of admin.conf, which is about to change. Its digest tells later that it is ours.
+remember_kubeconfig() {
+	copied=''
+	if our_kubeconfig; then
+		copied=1
+		sha256sum <"$R/root/.kube/config" >"$S/kubeconfig"
+	fi
+}
+
+# follow_admin_kubeconfig: makes the copy again.
+follow_admin_kubeconfig() {
+	[ -z "$copied" ] || admin_kubeconfig || fail "copying admin.conf to $R/root/.kube/config: the disk may be full"
+}

@@ -1,0 +1,90 @@
+# Functions for the scripts of operations. They run in their job directory: `in/` holds their inputs, `out` takes their output.
+# Besides its own inputs, each has the variables R, N and S (see base.sh), d (the job directory), and those of journal.sh.
+# Exit codes: 66 an input is missing, 69 a service or tool is unavailable, 73 a file cannot be made, 75 a lock is held,
+# 77 the host belongs to another cluster.
+umask 022
+
+fail() {
+	printf '%s\n' "$1" >&2
+	exit "${2:-1}"
+}
+
+# disk_usage <path>: size and free space of its file system, for messages.
+disk_usage() {
+	df -P -k "$1" | tail -n 1
+}
+
+# put_all <base>: writes the files listed in in/files.list (<mode> <number> <path>) below base; identical files stay untouched.
+# It runs in a subshell to keep its variables local.
+put_all() (
+	[ -s in/files.list ] || exit 0
+	: >in/written && : >in/moves || exit 1
+	write_next_to_targets "$1" && move_into_place && exit 0
+	# Remove all new files after a failure: they may contain secrets, and they may have filled the disk.
+	while read -r new; do rm -f "$new"; done <in/written
+	exit 1
+)
+
+# Writes each file next to its target. Appending to the lists is checked too: on a full disk a missing line would silently skip a file.
+write_next_to_targets() {
+	cleaned_dir=''
+	while read -r mode number path; do
+		target=$1$path
+		if [ -L "$target" ]; then target=$(readlink -f "$target"); fi
+		if cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
+		dir=${target%/*}
+		[ -d "$dir" ] || mkdir -p "$dir" || return 1
+		[ "$dir" = "$cleaned_dir" ] || remove_orphans "$dir"
+		cleaned_dir=$dir
+		new=$dir/.sealcluster.$$.$number
+		printf '%s\n' "$new" >>in/written && printf '%s %s\n' "$number" "$target" >>in/moves || return 1
+		cp "in/files/$number" "$new" && chmod "$mode" "$new" || return 1
+	done <in/files.list
+}
+
+move_into_place() {
+	[ -s in/moves ] || return 0
+	tr '\n' '\000' <in/written | xargs -0 sync || return 1
+	while read -r number target; do
+		mv -f "${target%/*}/.sealcluster.$$.$number" "$target" || return 1
+	done <in/moves
+}
+
+# Removes files that killed attempts left in a directory.
+remove_orphans() {
+	for old in "$1"/.sealcluster.*.*; do
+		pid=${old#"$1"/.sealcluster.}
+		pid=${pid%%.*}
+		! number "$pid" || kill -0 "$pid" 2>/dev/null || rm -f "$old"
+	done
+}
+
+# unpack_parts <directory>: unpacks the parts in $parts there.
+unpack_parts() {
+	verify_store || fail "verifying the part store: the disk may be full"
+	for part in $parts; do
+		[ -f "$S/store/$part" ] || fail "unpacking part $part: it is not in the store" 66
+		tar -x -o -p -C "$1" -f "$S/store/$part" || fail "unpacking part $part: tar failed, the disk may be full: $(disk_usage "$1")"
+	done
+}
+
+# flush_tree <directory>: flushes its files to disk. Unlike a plain `sync` it does not wait for other data.
+flush_tree() {
+	find "$1" \( -type f -o -type d \) -print0 | xargs -0 -r sync
+}
+
+delete_parts() {
+	for part in $parts; do
+		rm -f "$S/store/$part"
+	done
+}
+
+# in_env <file> <directory>: runs the file with bash in that directory, with the exports of in/env. These may overwrite any variable, so the
+# function uses none of its own after loading them.
+in_env() (
+	set -- "$1" "$2" "$d/in/env"
+	export KUBECONFIG="$R/etc/kubernetes/admin.conf"
+	. "$3"
+	cd "$2" || exit 66
+	exec bash "$1" </dev/null
+)

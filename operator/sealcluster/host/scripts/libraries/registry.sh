@@ -1,0 +1,69 @@
+# Removes from the registry's tree what only earlier Kubernetes versions needed, so that upgrades do not fill the disk over the years.
+# Only what we put there goes. Blobs stay as long as any repository names them, also those of somebody else.
+records=$S/registry
+
+# forget: removes the links whose paths it reads. The blobs that they name are on record first, so that an interrupted removal is completed later.
+forget() {
+	while read -r link; do
+		[ -f "$tree/$link" ] || continue
+		{ cat "$tree/$link" && echo; } >>"$records/unused" && rm -f "$tree/$link" || return 1
+	done
+}
+
+# Parts of earlier root file systems are only offered until the next ones are.
+forget_parts() {
+	[ -n "$offered" ] || return 0
+	mkdir -p "$records" || return 1
+	for part in "$tree/docker/registry/v2/repositories/$offered/_layers/sha256"/*; do
+		digest=${part##*/}
+		[ -d "$part" ] && ! has_line "$parts" "$digest" || continue
+		echo "${part#"$tree/"}/link" | forget && rm -rf "$part" "$S/store/$digest" || return 1
+	done
+}
+
+# Pods may still need the images of an application that is no longer in the spec. So only links that came with a Kubernetes version go.
+forget_versions() {
+	[ -n "$versions" ] || return 0
+	mkdir -p "$records" || return 1
+	tar -t -f in/links.tar | grep '/link$' >in/links && touch "$records/others" && : >in/versioned || return 1
+	for version in $versions; do
+		cat "in/versions/$version" >>in/versioned && cat "in/versions/$version" >>"$records/$version" || return 1
+	done
+	{ lines_without in/versioned <in/links && cat "$records/others"; } | sort -u >in/others || return 1
+	mv in/others "$records/others" && cp "$records/others" in/needed || return 1
+	[ -n "$running" ] || return 0
+	gone=''
+	for record in "$records"/v*; do
+		if has_line "$versions
+$running" "${record##*/}"; then
+			cat "$record" >>in/needed || return 1
+		else
+			gone="$gone $record"
+		fi
+	done
+	for record in $gone; do
+		lines_without in/needed <"$record" | forget && rm -f "$record" || return 1
+	done
+}
+
+# has_line <text> <line>
+has_line() {
+	printf '%s\n' "$1" | grep -qxF -e "$2"
+}
+
+# lines_without <file>: the lines of the input that are not in the file. No such line is no failure.
+lines_without() {
+	grep -vxF -f "$1" || [ $? -eq 1 ]
+}
+
+remove_unused_blobs() {
+	[ -s "$records/unused" ] || return 0
+	find "$tree/docker/registry/v2/repositories" -name link -type f -exec cat {} + >in/named || return 1
+	grep -o 'sha256:[0-9a-f]*' in/named | sort -u >in/used || return 1
+	sort -u "$records/unused" | lines_without in/used >in/unused || return 1
+	while read -r blob; do
+		blob=${blob#sha256:}
+		[ -z "$blob" ] || rm -rf "$(place_of "$blob")" || return 1
+	done <in/unused
+	rm -f "$records/unused"
+}

@@ -1,5 +1,0 @@
-put_all "$R" || fail "writing files: the disk may be full: $(disk_usage "${R:-/}")"
-while read -r path; do
-	rm -f "$R$path" || fail "removing $path: $?"
-done <in/remove
-record_managed

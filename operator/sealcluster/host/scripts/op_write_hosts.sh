@@ -1,5 +1,0 @@
-# Save the copy first: the kubelet's next start restores it, so it must never be older than /etc/hosts.
-put_all "$R" || fail "saving the entries of /etc/hosts for the next boot: the disk may be full: $(disk_usage "$S")"
-if unit_exists kubelet.service && grep -q /kubelet.service.d/ in/moves; then systemctl daemon-reload; fi
-write_hosts "" || fail "writing /etc/hosts: the disk may be full, or the file is not writable"
-update_pod_copies || fail "updating the copies of /etc/hosts in pods on the host's network: the disk may be full"

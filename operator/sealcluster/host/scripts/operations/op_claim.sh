@@ -1,0 +1,36 @@
+# Makes the host a member of a cluster: records how it was, writes the owner file, reserves ports and sets the hostname.
+# Uses: ports picture
+# Inputs: cluster name hostname ports
+take_lock || fail "claiming the host: its lock is held by another process" 75
+if [ -e "$S/owner" ]; then
+	owner='' old=''
+	read -r owner old <"$S/owner"
+	if [ "$owner" != "$cluster" ]; then
+		printf '%s %s\n' "$owner" "$old" >out
+		fail "claiming the host: it belongs to cluster $owner as $old" 77
+	fi
+fi
+# Remove jobs from before a release: their results must not count for this claim.
+if ! [ -e "$S/owner" ]; then
+	for other in "$S"/jobs/*; do
+		[ "$other" = "$d" ] || rm -rf "$other"
+	done
+	rm -f "$S/managed" "$S/settings" "$S/created"
+	grep -F " $step $digest $attempt " "$S/journal" >"$S/journal.tmp" && replace_with_tmp "$S/journal" || fail "claiming the host: writing $S/journal failed"
+	picture >"$S/picture.tmp" && replace_with_tmp "$S/picture" || fail "claiming the host: writing $S/picture failed: $(disk_usage "$S")"
+fi
+mkdir -p "$S/store" "$S/jobs"
+chmod 700 "$S" "$S/store" "$S/jobs"
+# Save the kernel settings before we change any. binfmt_misc is excluded because reading it would mount it. `cat` hides the exit code of grep,
+# which only reports unreadable settings.
+[ -s "$S/settings" ] ||
+	{ grep -rs --exclude-dir=binfmt_misc '' /proc/sys/kernel /proc/sys/vm /proc/sys/fs /proc/sys/net | cat >"$S/settings.tmp" && replace_with_tmp "$S/settings"; } ||
+	fail "claiming the host: writing $S/settings failed: $(disk_usage "$S")"
+replace "$S/ports" "$ports" || fail "claiming the host: writing $S/ports failed"
+replace "$S/owner" "$cluster $name" || fail "claiming the host: writing $S/owner failed"
+release_lock
+reserve_ports
+if [ -n "$hostname" ]; then
+	[ "$(cat "$R/proc/sys/kernel/hostname")" = "$hostname" ] && [ "$(cat "$R/etc/hostname")" = "$hostname" ] ||
+		hostnamectl set-hostname "$hostname" || fail "setting the hostname: hostnamectl failed"
+fi

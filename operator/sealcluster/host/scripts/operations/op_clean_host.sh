@@ -1,0 +1,236 @@
+# Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
+# Uses: kubeadm hosts ports picture
+# Inputs: root hosts_names vip_routes subnets in/commands in/env
+
+# Stop other jobs: their results are no longer needed. Jobs refuse `systemctl stop`.
+systemctl list-units --all --plain --no-legend 'sealcluster-*.service' 2>/dev/null | while read -r unit _; do
+	[ "$unit" != "sealcluster-${d##*/}.service" ] || continue
+	systemctl stop "$unit" 2>/dev/null && continue
+	systemctl kill -s KILL "$unit"
+	name=${unit#sealcluster-}
+	n=0
+	while job_lives "$S/jobs/${name%.service}" && [ "$n" -lt 150 ]; do
+		n=$((n + 1))
+		sleep 0.1
+	done
+done
+systemctl disable -q sealcluster-address.service 2>/dev/null
+
+if [ -d "$R$root/scripts" ]; then
+	PATH="$PATH:$R$root/bin"
+fi
+setting_names() {
+	cat "$R/etc/sysctl.conf" "$R"/etc/sysctl.d/*.conf 2>/dev/null | sed -n 's/^[ \t-]*\([A-Za-z0-9_./-]*\)[ \t]*=.*/\1/p' | tr . / | sort -u
+}
+# In its IPVS mode, kube-proxy removes the virtual servers of everybody else. So the remaining ones are its own.
+ipvs=''
+[ ! -e "$R/sys/class/net/kube-ipvs0" ] || ipvs=1
+setting_names >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
+reset_kubeadm
+
+number=0
+while [ -e "$d/in/commands/$number" ]; do
+	if [ -d "$R$root/scripts" ]; then
+		in_env "$d/in/commands/$number" "$R$root/scripts" || printf 'clean script %s: exit code %s\n' "$((number + 1))" "$?"
+	fi
+	number=$((number + 1))
+done
+
+# Kept in a variable, because a file would be empty on a full disk.
+leftovers=''
+report_leftover() {
+	leftovers="$leftovers$1;"
+	printf '%s\n' "$1" >>out
+}
+
+# as_claimed <file>: was it there before the claim, with the same content? Then it is not ours.
+as_claimed() {
+	line=$(printf '%s\t%s' "${1#"$R"/}" "$(sha256sum 2>/dev/null <"$1" | cut -d ' ' -f 1)")
+	grep -q -x -F -e "$line" "$S/picture" 2>/dev/null
+}
+
+# Stop services that a failed clean script left running.
+for unit in kubelet image-cri-shim registry containerd; do
+	file=$R/etc/systemd/system/$unit.service
+	[ -e "$file" ] && ! as_claimed "$file" && grep -q -e "$root" -e /usr/bin "$file" || continue
+	grep -q -i -e kube -e sealos -e containerd -e distribution -e registry "$file" || continue
+	systemctl disable --now "$unit.service" >/dev/null 2>&1
+	rm -f "$file"
+	for drop_in in "$file.d"/*; do
+		as_claimed "$drop_in" || rm -rf "$drop_in"
+	done
+	rmdir "$file.d" 2>/dev/null
+done
+restore=$R/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf
+rm -f "$restore"
+rmdir "${restore%/*}" 2>/dev/null
+remove_copies
+systemctl daemon-reload
+
+# Repeat what all clean scripts do, in case one failed half-way.
+unmount_below "$R/var/lib/kubelet"
+if ! systemctl is-active -q containerd.service; then
+	unmount_below "$R/run/containerd"
+	remove_tree "$R/var/lib/containerd"
+	remove_tree "$R/run/containerd"
+fi
+
+links() {
+	ip -o link show 2>/dev/null | awk -F ': ' '{ sub(/@.*/, "", $2); print $2 }' |
+		grep -E '^(cni0|cbr0|flannel[.0-9a-z]*|vxlan\.calico|cali[0-9a-f]+|tunl0|kube-ipvs0|kube-bridge|cilium_.*|lxc[0-9a-f]+|weave|nodelocaldns)$'
+}
+for link in $(links); do
+	# tunl0 belongs to a kernel module: it cannot be deleted, only flushed.
+	if [ "$link" = tunl0 ]; then
+		ip addr flush dev tunl0 2>/dev/null
+		ip link set tunl0 down 2>/dev/null
+	else
+		ip link del "$link" 2>/dev/null
+	fi
+done
+
+for netns in "$R"/var/run/netns/cni-*; do
+	[ -e "$netns" ] && ip netns del "${netns##*/}" 2>/dev/null
+done
+rmdir "$R/run/netns" 2>/dev/null
+systemctl stop kubepods.slice 2>/dev/null
+
+rules() {
+	"$1-save" 2>/dev/null | grep -E -c '(KUBE-|CNI-|cali-|FLANNEL-|CILIUM_|LVSCARE)'
+}
+for tables in iptables ip6tables; do
+	command -v "$tables-save" >/dev/null 2>&1 || continue
+	[ "$(rules "$tables")" -gt 0 ] || continue
+	"$tables-save" | grep -v -E '(KUBE-|CNI-|cali-|FLANNEL-|CILIUM_|LVSCARE)' | "$tables-restore"
+done
+if command -v nft >/dev/null 2>&1; then
+	nft list tables 2>/dev/null | awk '$3 ~ /^(kube-proxy|cni_hostport|flannel-.*)$/' | while read -r _ family table; do
+		nft delete table "$family" "$table"
+	done
+fi
+[ -z "$ipvs" ] || ipvsadm --clear
+if [ -n "$subnets" ]; then
+	for subnet in $subnets; do
+		ip -4 route show root "$subnet" 2>/dev/null | while read -r to _; do ip route del "$to" 2>/dev/null; done
+	done
+fi
+if [ -n "$vip_routes" ]; then
+	for vip in $vip_routes; do
+		ip route del "$vip" 2>/dev/null
+		# The virtual server of lvscare, which balances the load of the API servers.
+		ipvsadm -S -n 2>/dev/null | grep -F -e " $vip:" -e " [$vip]:" | while read -r command protocol server _; do
+			[ "$command" != -A ] || ipvsadm -D "$protocol" "$server"
+		done
+	done
+fi
+
+: >in/block
+write_hosts "$hosts_names" || report_leftover /etc/hosts
+
+while read -r path; do
+	remove_tree "$R$path"
+done <<-'PATHS'
+	/etc/kubernetes
+	/etc/cni
+	/var/lib/cni
+	/var/lib/etcd
+	/var/lib/kubelet
+	/var/lib/calico
+	/var/lib/kube-proxy
+	/var/log/pods
+	/var/log/containers
+	/var/log/kubernetes
+	/var/log/calico
+	/run/flannel
+	/run/calico
+	/run/image-cri-shim.sock
+PATHS
+find "$R/usr/libexec/kubernetes" -depth -type d -empty -delete 2>/dev/null
+if ! grep -q -x -F opt/cni "$S/picture" 2>/dev/null; then
+	remove_tree "$R/opt/cni/bin" && rmdir "$R/opt/cni" 2>/dev/null
+fi
+if [ -L "$R/var/lib/registry" ]; then
+	case $(readlink "$R/var/lib/registry") in
+	"$R$root"/*) rm -f "$R/var/lib/registry" ;;
+	esac
+fi
+for file in "$R/etc/sysctl.conf" "$R/etc/security/limits.conf"; do
+	[ -e "$file" ] && grep -q '# sealos' "$file" || continue
+	file=$(readlink -f "$file")
+	cp -p "$file" "$file.sealcluster" && sed '/# sealos$/d; /^# *sealos/d' "$file" >"$file.sealcluster" && sync "$file.sealcluster" &&
+		mv "$file.sealcluster" "$file" || rm -f "$file.sealcluster"
+done
+
+if [ -e "$S/etcd-user" ]; then userdel etcd; fi
+release_ports
+# Restore the saved kernel settings: those from removed configuration files, and those that kubelet and kube-proxy change.
+if [ -s "$S/settings" ]; then
+	setting_names >in/settings.left
+	{
+		comm -23 in/settings in/settings.left | grep -v -x -F "$reserved"
+		for name in kernel/panic kernel/panic_on_oops kernel/keys/root_maxkeys kernel/keys/root_maxbytes vm/overcommit_memory vm/panic_on_oom \
+			net/ipv4/ip_forward net/ipv4/conf/all/route_localnet net/netfilter/nf_conntrack_max \
+			net/netfilter/nf_conntrack_tcp_timeout_established net/netfilter/nf_conntrack_tcp_timeout_close_wait; do
+			printf '%s\n' "$name"
+		done
+	} | sort -u | while read -r name; do
+		old=$(sed -n "s|^/proc/sys/$name:||p" "$S/settings")
+		[ -n "$old" ] && [ -w "$R/proc/sys/$name" ] && [ "$(cat "$R/proc/sys/$name")" != "$old" ] || continue
+		printf '%s\n' "$old" >"$R/proc/sys/$name" || printf 'setting %s: not restored to %s\n' "$name" "$old"
+	done
+fi
+cd / || exit 1
+case $root in
+/*/*/*) for path in "$root" "$root.new" "$root.old"; do remove_tree "$R$path"; done ;;
+esac
+cluster_dir=${root%/*}
+case $cluster_dir in
+/var/lib/sealos/data/?*)
+	# Remove the entries one by one first, because the root file system's directory may be a mount point.
+	for path in "$R$cluster_dir"/*; do remove_tree "$path"; done
+	remove_tree "$R$cluster_dir"
+	;;
+esac
+rmdir "$R/var/lib/sealos/data" "$R/var/lib/sealos" 2>/dev/null
+cd "$d" || exit 1
+
+for path in /etc/kubernetes /etc/cni /var/lib/etcd /var/lib/kubelet /var/log/pods "$root"; do
+	removed "$R$path" || report_leftover "$path"
+done
+for link in $(links); do
+	[ "$link" = tunl0 ] || report_leftover "link $link"
+done
+for tables in iptables ip6tables; do
+	command -v "$tables-save" >/dev/null 2>&1 || continue
+	n=$(rules "$tables")
+	[ "$n" -eq 0 ] || report_leftover "$n $tables rules"
+done
+points=$(mounts_below "$R/var/lib/kubelet" | tr '\n' ' ')
+[ -z "$points" ] || report_leftover "mounts $points"
+for process in kubelet kube-apiserver kube-controller-manager kube-scheduler kube-proxy etcd; do
+	for status in /proc/[0-9]*/comm; do
+		read -r comm 2>/dev/null <"$status" || continue
+		if [ "$comm" = "$(printf '%.15s' "$process")" ] && [ -z "$R" ]; then report_leftover "process $process"; fi
+	done
+done
+if [ -e "$R/etc/systemd/system/kubelet.service" ]; then report_leftover kubelet.service; fi
+if [ -e "$restore" ]; then report_leftover "${restore#"$R"}"; fi
+[ -z "$leftovers" ] || fail "cleaning the host: these are left: $(printf '%s' "$leftovers" | cut -c 1-1000)"
+
+take_lock || fail "cleaning the host: its lock is held by another process" 75
+cut -c 67- "$S/managed" 2>/dev/null | while read -r path; do rm -f "$R$path"; done
+differences >out
+# Remove all our files, including those of interrupted jobs. The owner file goes last.
+for path in "$S"/*; do
+	case ${path##*/} in
+	owner | lock | jobs) ;;
+	*) rm -rf "$path" ;;
+	esac
+done
+for other in "$S"/jobs/* "$S"/jobs/.stage.*; do
+	[ "$other" = "$d" ] || rm -rf "$other"
+done
+sync "$S"
+rm -f "$S/owner"
+sync "$S"
+release_lock

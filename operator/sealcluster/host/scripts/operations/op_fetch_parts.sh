@@ -1,0 +1,45 @@
+# Downloads parts from a distribution server, four at a time. A part enters the store under its name only after it is verified.
+# Uses: store
+# Inputs: server repository digests in/curlrc in/header in/fetch_tcp
+verify_store || fail "verifying the part store: the disk may be full"
+rm -rf "$S/store/.pieces" # a download from other hosts that was ended leaves it, and this host would offer pieces that it no longer has
+
+# Ignores root's ~/.curlrc and proxies: they would receive the password.
+fetch() {
+	part=$S/store/$1.get
+	url="http://$server/v2/$repository/blobs/sha256:$1"
+	if command -v curl >/dev/null 2>&1; then
+		curl -q --noproxy '*' -K in/curlrc -o "$part" "$url" || return 1
+	else
+		bash in/fetch_tcp "$server" "/v2/$repository/blobs/sha256:$1" "$part" || return 1
+	fi
+	sum=$(digest_of "$part")
+	if [ "$sum" != "$1" ]; then
+		printf '%s: the received data have sha256 %s\n' "$url" "$sum" >&2
+		return 1
+	fi
+	mv "$part" "$S/store/$1" && printf 'fetched %s\n' "$1"
+}
+
+# Waits for the running downloads. The file in the store shows success, because on a full disk a failure could not be recorded elsewhere.
+wait_for_batch() {
+	wait
+	for one in $batch; do
+		[ -f "$S/store/$one" ] && continue
+		failed=$((failed + 1))
+		[ -n "$disk" ] || disk=$(disk_usage "$S/store")
+		rm -f "$S/store/$one.get"
+	done
+	batch='' running=0
+}
+
+batch='' running=0 failed=0 disk=''
+for digest in $digests; do
+	[ -f "$S/store/$digest" ] && continue
+	fetch "$digest" &
+	batch="$batch $digest"
+	running=$((running + 1))
+	[ "$running" -lt 4 ] || wait_for_batch
+done
+wait_for_batch
+[ "$failed" -eq 0 ] || fail "fetching parts from $server: $failed failed: $disk"

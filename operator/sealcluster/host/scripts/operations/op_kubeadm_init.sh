@@ -1,0 +1,20 @@
+# Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
+# Uses: kubeadm rebuild
+# Inputs: directory hardened snapshot member peer in/config in/files
+keep=$R$directory/etc
+mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
+put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
+cp in/config "$keep/kubeadm-init.yaml" && chmod 600 "$keep/kubeadm-init.yaml" || fail "initializing: writing the configuration failed"
+# Older releases of kubeadm start kubelet before they write the first static pod. kubelet watches this directory only if it exists then.
+# Otherwise it finds the pods up to 20 seconds later.
+manifests=$R/etc/kubernetes/manifests
+mkdir -p "$manifests" && chmod 700 "$manifests" || fail "initializing: making $manifests failed"
+ignored=SystemVerification
+[ -z "$snapshot" ] || rebuild_etcd
+skip=$(skipping kubeconfig)
+kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
+	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
+[ -z "$snapshot" ] || rm -f "$S/store/$snapshot"
+keep_manifests || fail "initializing: copying the static pod manifests failed"
+admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"
+[ -z "$hardened" ] || harden

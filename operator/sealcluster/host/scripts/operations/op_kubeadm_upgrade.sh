@@ -1,0 +1,56 @@
+# Runs `kubeadm upgrade`, and keeps what a return to the version before needs.
+# Uses: store images kubeadm
+# Inputs: root version node role first parts patches images
+
+# Keeps the static pods of the version before, and the etcdutl of its etcd. The copies are those that kubeadm wrote last, and an upgrade changes
+# them at its end: an interrupted one finds them as they were.
+keep_previous() {
+	before=$(sed -n 's/^ *image: .*:\(v[0-9]*\.[0-9]*\.[0-9]*\).*$/\1/p' "$S/manifests/kube-apiserver.yaml" 2>/dev/null | head -n 1)
+	[ -n "$before" ] && [ "$before" != "$version" ] || return 0
+	new=$S/manifests/.previous
+	rm -rf "$new" && mkdir "$new" && cp -p "$S"/manifests/*.yaml "$new/" || return 1
+	# After a failed upgrade, the one beside the snapshots may be that of the new etcd.
+	tool=$S/snapshots/etcdutl
+	[ -e "$S/manifests/$before/etcdutl" ] && cmp -s "$S/manifests/$before/etcd.yaml" "$new/etcd.yaml" && tool=$S/manifests/$before/etcdutl
+	[ ! -e "$tool" ] || ln "$tool" "$new/etcdutl" || return 1
+	flush_tree "$new" && rm -rf "$S/manifests/$before" && mv "$new" "$S/manifests/$before" && sync "$S/manifests" || return 1
+	# The snapshots of etcd that belong to old ones are gone.
+	find "$S/manifests" -maxdepth 1 -name 'v*' -mtime +90 -exec rm -rf {} +
+}
+require_patches
+[ "$role" != control-plane ] || keep_previous || fail "upgrading: copying the static pod manifests failed: $(disk_usage "$S")"
+
+# The new kubeadm runs while the old kubelet still does: the image's init script replaces kubelet afterwards.
+kubeadm=$R$root/bin/kubeadm
+tools=$S/kubeadm
+if [ -n "$parts" ]; then
+	rm -rf "$tools" && mkdir "$tools" || fail "making $tools: the disk may be full"
+	unpack_parts "$tools"
+	kubeadm=$tools/bin/kubeadm
+fi
+[ -x "$kubeadm" ] || fail "upgrading: $kubeadm is missing"
+[ -z "$parts" ] || pull_images "$kubeadm"
+
+: >in/began
+if [ -n "$first" ]; then
+	kubeadm_upgrade apply "$version" --yes || exit
+else
+	kubeadm_upgrade node || exit
+fi
+
+# From v1.35 on, kubelet does not start with this flag. Only the kubeadm of v1.35 removes it, and workers may skip that version.
+flags=$R/var/lib/kubelet/kubeadm-flags.env
+minor=${version#v*.}
+if [ "${minor%%.*}" -ge 35 ] && grep -q -e --pod-infra-container-image= "$flags" 2>/dev/null; then
+	sed -i 's/ *--pod-infra-container-image=[^ "]*//' "$flags" && sync "$flags" || fail "upgrading: writing $flags failed"
+fi
+
+if [ "$role" = control-plane ]; then
+	rm -rf "$S/manifests/healthy" && keep_manifests || fail "upgrading: copying the static pod manifests failed"
+	# kubeadm leaves a copy of etcd's data with each upgrade. There is a snapshot, and several minor versions in a row would fill the disk.
+	find "$R/etc/kubernetes/tmp" -maxdepth 1 -name 'kubeadm-backup-etcd-*' -newer in/began -exec rm -rf {} + 2>/dev/null
+fi
+if [ -n "$parts" ]; then
+	rm -rf "$tools"
+	delete_parts
+fi

@@ -1,0 +1,46 @@
+# Takes the manifests of the control plane's static pods aside and waits until their containers have ended. With `version`, those of this earlier
+# version take their place.
+# Uses: etcd restore
+# Inputs: version
+doing='stopping the control plane'
+mkdir -p "$aside" && chmod 700 "$aside" && rm -f "$aside/emptied" || fail "$doing: making $aside failed: $(disk_usage "$S")"
+
+# return_to_version: makes the manifests of the earlier version the copies that kubeadm wrote last. The API server's tells that it is done.
+return_to_version() {
+	if ! grep -q -E "^ *image: .*:$version([^0-9]|\$)" "$S/manifests/kube-apiserver.yaml"; then
+		previous=$S/manifests/$version
+		for pod in etcd kube-controller-manager kube-scheduler kube-apiserver; do
+			cp -p "$previous/$pod.yaml" "$S/manifests/.new" && sync "$S/manifests/.new" && mv "$S/manifests/.new" "$S/manifests/$pod.yaml" || return 1
+		done
+		[ ! -e "$previous/etcdutl" ] || { rm -f "$S/snapshots/etcdutl" && ln "$previous/etcdutl" "$S/snapshots/etcdutl"; } || return 1
+	fi
+	rm -rf "$S/manifests/healthy" && sync "$S/manifests"
+}
+[ -z "$version" ] || return_to_version || fail "$doing: restoring the static pods of $version failed: $(disk_usage "$S")"
+
+for pod in $pods; do
+	file=$R/etc/kubernetes/manifests/$pod.yaml
+	kept=$aside/$pod.yaml
+	# Somebody may have removed a manifest to repair etcd. Then the copy from the time when its pod ran well is used.
+	for source in "$file" "$kept" "$S/manifests/healthy/$pod.yaml" "$S/manifests/$pod.yaml"; do
+		[ -z "$version" ] && [ -e "$source" ] && break
+	done
+	[ -e "$source" ] || fail "$doing: there is no manifest $file, and no copy of it" 66
+	[ "$source" = "$kept" ] || { cp -p "$source" "$kept.new" && sync "$kept.new" && mv "$kept.new" "$kept"; } ||
+		fail "$doing: copying $source failed: $(disk_usage "$S")"
+	sync "$aside" && rm -f "$file"
+done
+
+running() {
+	for pod in $pods; do
+		running_container "$pod"
+	done
+}
+waited=0
+while [ -n "$(running)" ]; do
+	# A kubelet that does not run does not end them.
+	if [ "$waited" -ge 60 ] && command -v crictl >/dev/null 2>&1; then running | xargs crictl stop >/dev/null 2>&1; fi
+	[ "$waited" -lt 120 ] || fail "$doing: its containers still run: $(running | tr '\n' ' ')"
+	sleep 1
+	waited=$((waited + 1))
+done

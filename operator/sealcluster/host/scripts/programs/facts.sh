@@ -1,0 +1,227 @@
+# Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
+# Uses: base etcd shutdown
+# Inputs: R N UNITS FILES DIRECTORIES PROBE PORTS TOOLS MODULES WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
+section date
+date +%s.%N
+
+# show <title> <file of one line>. Hosts are observed after every action, so this script starts as few processes as it can.
+show() {
+	line=''
+	[ -r "$2" ] && IFS= read -r line <"$2"
+	section "$1"
+	printf '%s\n' "$line"
+}
+
+show machine-id "$R/etc/machine-id"
+show hostname "$R/proc/sys/kernel/hostname"
+show boot-id "$R/proc/sys/kernel/random/boot_id"
+boot=$line
+section arch
+uname -m
+section cpus
+nproc 2>/dev/null || grep -c '^processor' "$R/proc/cpuinfo"
+section memory
+read -r _ kib _ <"$R/proc/meminfo" && printf '%s\n' "$kib"
+[ -e "$R/sys/fs/cgroup/cgroup.controllers" ] && section cgroup2
+if [ -d "$R/run/systemd/system" ]; then
+	section systemd
+	systemctl --version 2>/dev/null
+fi
+if [ -e "$R/proc/net/ip_vs" ] || modprobe -n -q ip_vs 2>/dev/null; then section ipvs; fi
+section disks
+df -P -k "${R:-/}" "$R/var/lib" 2>/dev/null
+section addresses
+if command -v ip >/dev/null 2>&1; then
+	ip -o addr show 2>/dev/null
+else
+	awk '/32 host LOCAL/ { print "fib", last } { last = $2 }' /proc/net/fib_trie
+fi
+section listening
+awk '$4 == "0A" { n = split($2, a, ":"); print a[n] }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null
+section resolv
+# With systemd-resolved, the first file only names a local stub. kubelet gives pods the second one.
+cat "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf" 2>/dev/null
+# Only our block of /etc/hosts: the file may have any size. A block without an end marker is invalid, and its size is limited too.
+section hosts
+awk '$0 == "# BEGIN sealcluster" { ours = 1 } !ours { next } (size += length($0) + 1) > 1048576 { exit } { print }
+	$0 == "# END sealcluster" { exit }' "$R/etc/hosts" 2>/dev/null
+section manifests
+for f in "$R"/etc/kubernetes/manifests/*; do
+	[ -f "$f" ] && printf '%s\n' "${f##*/}"
+done
+section pod-images
+(cd "$R/etc/kubernetes/manifests" && grep -H -m 1 '^ *image: ' ./*.yaml) 2>/dev/null
+
+section static-pods
+[ -d "$S/manifests" ] &&
+	(cd "${R:-/}" && sha256sum etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml) 2>/dev/null
+
+section kubelet-server
+[ -e "$R/etc/kubernetes/kubelet.conf" ] && sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
+
+section previous-versions
+for f in "$S"/manifests/v*/etcd.yaml; do
+	[ -e "$f" ] && f=${f%/*} && printf '%s\n' "${f##*/}"
+done
+
+section snapshots
+for f in "$S"/snapshots/*.proof; do
+	read -r line <"$f" && printf '%s %s %s\n' "${f##*/}" "$(stat -c %s "${f%proof}db")" "$line"
+done 2>/dev/null
+
+show owner "$S/owner"
+show fence "$S/fence"
+section journal
+if [ -r "$S/journal" ]; then
+	latest_entries
+fi
+section jobs
+for d in "$S"/jobs/*/; do
+	d=${d%/}
+	read -r line <"$d/id" || continue
+	if read -r result <"$d/rc"; then
+		printf 'ended %s %s\n' "$line" "$result"
+	elif { ! [ -e "$d/began" ] && ! flock -n "$S/lock" true; } || job_lives "$d"; then # whoever starts a job holds the host's lock
+		printf 'running %s\n' "$line"
+	elif read -r result <"$d/rc"; then # it has ended meanwhile
+		printf 'ended %s %s\n' "$line" "$result"
+	else
+		printf 'interrupted %s\n' "$line"
+	fi
+done 2>/dev/null
+section parts
+# Parts from an earlier boot are not listed: they must be verified first (store.sh).
+if [ -r "$S/store/.boot" ] && read -r line <"$S/store/.boot" && [ "$line" = "$boot" ]; then
+	for f in "$S"/store/*; do
+		[ -f "$f" ] && printf '%s\n' "${f##*/}"
+	done
+fi
+section managed
+[ -r "$S/managed" ] && cat "$S/managed"
+section digests
+{
+	[ -r "$S/managed" ] && cut -c 68- "$S/managed"
+	[ -n "$FILES" ] && printf '%s\n' "$FILES"
+} | (cd "${R:-/}" && tr '\n' '\000' | xargs -0 -r sha256sum 2>/dev/null)
+
+# `systemctl show` would also tell which units exist, but systemd then sends all their properties, which takes three times as long.
+set --
+for unit in $UNITS; do
+	unit_exists "$unit" && set -- "$@" "$unit"
+done
+if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
+	section units
+	printf '%s\n' "$*"
+	systemctl is-active "$@" 2>/dev/null
+fi
+
+if [ -n "$DIRECTORIES" ]; then
+	section directories-missing
+	printf '%s\n' "$DIRECTORIES" | while IFS= read -r directory; do
+		[ -d "$R$directory" ] || printf '%s\n' "$directory"
+	done
+fi
+
+if [ -n "$PROBE" ]; then
+	section answers
+	# shellcheck disable=SC2016 # bash expands them, not this shell
+	printf '%s\n' "$PROBE" | { # <address> <port> [static pod that must be there]
+		while read -r address port manifest; do
+			[ -z "$manifest" ] || [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
+			case $(LC_ALL=C timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$address" "$port" 2>&1) in
+			open) printf '%s %s\n' "$address" "$port" ;;
+			*'Connection refused'*) printf '%s %s refused\n' "$address" "$port" ;;
+			esac &
+		done
+		wait
+	}
+fi
+
+if [ -n "$PORTS" ]; then
+	section holders
+	# Listening sockets (0A) and open connections. Ports of closed connections can be used again.
+	cat "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null | awk -v ports="$PORTS" '
+		BEGIN { n = split(ports, list, " "); for (i = 1; i <= n; i++) wanted[list[i]] = 1 }
+		{ n = split($2, a, ":"); port = a[n] }
+		port in wanted && $4 ~ /^(0A|01|02|08)$/ && $10 > 0 && (!(port in inode) || $4 == "0A") { state[port] = $4; inode[port] = $10 }
+		END { for (port in inode) print port, state[port], inode[port] }' | while read -r port state inode; do
+		process=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" 2>/dev/null | head -n 1 | cut -d / -f 3)
+		printf '%s %s %s %s\n' "$port" "$state" "$process" "$(cat "/proc/$process/comm" 2>/dev/null)"
+	done
+fi
+
+if [ -n "$WANT_REBOOT" ]; then
+	section reboot
+	if [ -e "$R/run/reboot-required" ] || [ -e "$R/run/reboot-needed" ]; then
+		echo required
+	elif command -v needs-restarting >/dev/null 2>&1; then
+		# Its exit code is 1 too if it fails.
+		LC_ALL=C timeout 10 needs-restarting -r 2>/dev/null | grep -m 1 '^Reboot is required'
+	fi
+	if shutdown_blocked; then section shutdown-blocked; fi
+fi
+
+if [ -n "$WANT_CERTS" ]; then
+	set --
+	for f in "$R"/etc/kubernetes/pki/*.crt "$R"/etc/kubernetes/pki/etcd/*.crt "$R"/etc/kubernetes/*.conf; do
+		case $f in
+		*/ca.crt | */front-proxy-ca.crt) ;;
+		*) [ -f "$f" ] && set -- "$@" "$f" ;;
+		esac
+	done
+	[ $# -eq 0 ] || awk -v mark="$N" '
+		FNR == 1 {
+			name = FILENAME
+			sub(/.*\/etc\/kubernetes\/(pki\/)?/, "", name)
+			kind = sub(/\.crt$/, "", name) ? "certificate" : "kubeconfig"
+			printf "\n=%s %s %s\n", mark, kind, name
+		}
+		kind == "certificate" { print; next }
+		$1 == "client-certificate-data:" { print $2 }' "$@"
+fi
+
+if [ -n "$WANT_ETCD" ]; then
+	answers=$(ask_etcd)
+	case "$? $answers" in
+	*' {'*)
+		section etcd-status
+		printf '%s\n' "$answers"
+		;;
+	'7 '*) ;; # nothing listens there, so etcdctl would fail too
+	*)
+		if container=$(running_container etcd) && [ -n "$container" ]; then
+			section etcd-status
+			etcdctl_in "$container" endpoint status -w json 2>/dev/null
+			section etcd-members
+			etcdctl_in "$container" member list -w json 2>/dev/null
+		fi
+		;;
+	esac
+fi
+
+if [ -n "$WANT_PREFLIGHT" ]; then
+	section tools
+	for tool in $TOOLS; do
+		command -v "$tool" >/dev/null 2>&1 || printf '%s\n' "$tool"
+	done
+	section modules
+	for module in $MODULES; do
+		[ -d "$R/sys/module/$module" ] && continue
+		case $module in
+		overlay) grep -qw overlay "$R/proc/filesystems" && continue ;;
+		br_netfilter) [ -e "$R/proc/sys/net/bridge/bridge-nf-call-iptables" ] && continue ;;
+		nf_conntrack) [ -e "$R/proc/sys/net/netfilter/nf_conntrack_max" ] && continue ;;
+		esac
+		modprobe -n -q "$module" 2>/dev/null || printf '%s\n' "$module"
+	done
+	section routes
+	cat "$R/proc/net/route" 2>/dev/null
+	section leftovers
+	for f in "$R"/etc/kubernetes/*.conf "$R"/etc/kubernetes/manifests/* "$R/var/lib/kubelet/config.yaml" "$R/var/lib/etcd/member" \
+		"$R"/etc/cni/net.d/*.conf* "$R/etc/rancher" "$R/var/lib/rancher" "$R/var/lib/k0s" "$R/var/run/docker.sock" \
+		"$R/etc/systemd/system/kubelet.service" "$R/usr/lib/systemd/system/kubelet.service" "$R/lib/systemd/system/kubelet.service"; do
+		[ -e "$f" ] && printf '%s\n' "${f#"$R"}"
+	done
+fi
+section end
+exit 0
