@@ -33,6 +33,7 @@ nav:
   - Operations: operations.md
   - Disaster recovery: disaster-recovery.md
   - Upgrades and settings: upgrades.md
+  - Upgrading SealCluster: upgrading.md
   - GitOps: gitops.md
   - Air gap: airgap.md
   - Troubleshooting: troubleshooting.md

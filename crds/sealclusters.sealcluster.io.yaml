@@ -143,13 +143,15 @@ spec:
                     roles:
                       description: Either control-plane or worker. If you change this role, the host is removed from the cluster
                         and joins again. Add registry to run the cluster's registry on this host; if no host has this role,
-                        a control-plane host runs the registry.
+                        a control-plane host runs the registry. master and node are other spellings of control-plane and worker.
                       items:
                         description: Role of a host in the cluster.
                         enum:
                         - control-plane
                         - worker
                         - registry
+                        - master
+                        - node
                         type: string
                       maxItems: 2
                       minItems: 1
@@ -312,7 +314,7 @@ spec:
                   x-kubernetes-validations:
                   - fieldPath: .roles
                     message: needs exactly one of control-plane and worker; registry only in addition to one of them
-                    rule: self.roles.exists_one(r, r == 'control-plane' || r == 'worker')
+                    rule: self.roles.exists_one(r, r != 'registry')
                 maxItems: 2000
                 minItems: 1
                 type: array
@@ -956,13 +958,14 @@ spec:
             x-kubernetes-validations:
             - fieldPath: .hosts
               message: needs at least one host with the role control-plane
-              rule: self.hosts.exists(h, 'control-plane' in h.roles)
+              rule: self.hosts.exists(h, ('control-plane' in h.roles || 'master' in h.roles))
             - fieldPath: .hosts
               message: 'sets too many control-plane hosts aside for maintenance: more than half of them must stay, or etcd
                 stops'
-              rule: '!self.hosts.exists(h, ''control-plane'' in h.roles && has(h.maintenance) && h.maintenance) || self.hosts.filter(h,
-                ''control-plane'' in h.roles && has(h.maintenance) && h.maintenance).size() * 2 < self.hosts.filter(h, ''control-plane''
-                in h.roles).size()'
+              rule: '!self.hosts.exists(h, has(h.maintenance) && h.maintenance && (''control-plane'' in h.roles || ''master''
+                in h.roles)) || self.hosts.filter(h, has(h.maintenance) && h.maintenance && (''control-plane'' in h.roles
+                || ''master'' in h.roles)).size() * 2 < self.hosts.filter(h, (''control-plane'' in h.roles || ''master'' in
+                h.roles)).size()'
             - fieldPath: .images
               message: 'uses a name twice: give each image its own name'
               rule: self.images.all(i, self.images.exists_one(j, j.name == i.name))
@@ -1106,6 +1109,10 @@ spec:
                     description: Ready and desired control-plane hosts, such as 2/3.
                     maxLength: 16
                     type: string
+                  masters:
+                    maxLength: 16
+                    type: string
+                    description: 'Deprecated: use controlPlane, which has the same value.'
                   workers:
                     default: 0/0
                     description: Ready and desired workers, such as 4/5.
@@ -1145,6 +1152,8 @@ spec:
                         - control-plane
                         - worker
                         - registry
+                        - master
+                        - node
                         type: string
                       maxItems: 2
                       type: array
@@ -1343,6 +1352,10 @@ spec:
                     maxLength: 1024
                     type: string
                     description: What you can do about the failure.
+                  hint:
+                    maxLength: 1024
+                    type: string
+                    description: 'Deprecated: use remedy, which has the same value.'
                   output:
                     maxLength: 8192
                     type: string

@@ -2,10 +2,12 @@
 
 import json
 import re
+import shutil
 import sys
 import tomllib
 from collections.abc import Iterator
 from dataclasses import fields
+from pathlib import Path
 from typing import Any
 
 import aiohttp
@@ -13,7 +15,7 @@ import promql_parser
 import pytest
 import yaml
 
-from labkit.chart import CHART, GOLDEN, IMAGE, NAMESPACE, ROOT, Manifest, cases, golden, helm, render, template, values_of
+from labkit.chart import CHART, GOLDEN, IMAGE, KUBERNETES, NAMESPACE, ROOT, Manifest, cases, golden, helm, render, template, values_of
 from sealcluster.api.conditions import Reason
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Outcome
@@ -342,7 +344,7 @@ def exported() -> set[str]:
 
 def alerts(*words: str) -> list[dict[str, Any]]:
     everything = f"{IMAGE},metrics.prometheusRule.enabled=true"
-    (group,) = only(render("--set", everything, *words), "PrometheusRule")["spec"]["groups"]
+    group, _recordings = only(render("--set", everything, *words), "PrometheusRule")["spec"]["groups"]
     return list(group["rules"])
 
 
@@ -379,6 +381,29 @@ def test_every_alert_has_a_runbook_and_every_runbook_an_alert() -> None:
 
 def test_an_alert_links_nowhere_unless_the_runbooks_are_published() -> None:
     assert not [rule["alert"] for rule in alerts() if "runbook_url" in rule["annotations"]]
+
+
+@pytest.mark.parametrize("values", sorted(ROOT.glob("tests/golden/releases/*/values.yaml")), ids=lambda path: path.parent.name)
+def test_the_values_of_an_earlier_release_are_accepted(values: Path, tmp_path: Path) -> None:
+    assert not [rule for rule in alerts("--values", str(values)) if "runbook_url" in rule["annotations"]]
+    # `helm upgrade --reuse-values` does not use the new chart's defaults.
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+    shutil.copy(values, chart / "values.yaml")
+    assert "kind: Deployment" in helm("template", "sealcluster", str(chart), "--kube-version", KUBERNETES, "--set", IMAGE).stdout
+
+
+def test_renamed_phases_are_recorded_under_their_former_names() -> None:
+    enabled = ("--set", f"{IMAGE},metrics.prometheusRule.enabled=true")
+    _, group = only(render(*enabled), "PrometheusRule")["spec"]["groups"]
+    for rule in group["rules"]:
+        promql_parser.parse(rule["expr"])
+    assert {
+        "record": "sealcluster_phase_duration_seconds_bucket",
+        "expr": 'sealcluster_phase_duration_seconds_bucket{phase="join-workers"}',
+        "labels": {"phase": "join-nodes", "deprecated": "true"},
+    } in group["rules"]
+    without = render(*enabled, "--set", "metrics.prometheusRule.disabled={FormerPhaseNames}")
+    assert len(only(without, "PrometheusRule")["spec"]["groups"]) == 1
 
 
 def test_an_alert_can_be_left_out() -> None:

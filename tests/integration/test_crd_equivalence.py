@@ -53,7 +53,7 @@ KEYS = struct({"name": NAMES, "key": some("k", "a_b.c-D", "a b", "")})
 SECRETS = struct({"name": NAMES})
 BASTIONS = struct({"address": DOMAINS}, port=PORTS, user=some("root", "a b"), credentialsSecretRef=SECRETS)
 USERS = some(*["root", "ops", "svc$"] * 3, "1a", "a b", "", "x" * 33)
-ROLES = st.lists(some(*["control-plane", "worker", "registry"] * 3, "other"), max_size=3)
+ROLES = st.lists(some(*["control-plane", "worker", "registry"] * 3, "master", "node", "other"), max_size=3)
 HOST_KEYS = struct(policy=some("Strict", "TrustOnFirstUse", "strict"), knownHostsSecretRef=KEYS)
 BECOME = struct(method=some("Auto", "Sudo", "None", "su"))
 SSH = {"user": USERS, "credentialsSecretRef": SECRETS, "hostKeys": HOST_KEYS, "become": BECOME, "bastion": BASTIONS}

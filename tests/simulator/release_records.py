@@ -7,6 +7,7 @@ operator then finds something to do, an upgrade would disturb every cluster of t
 from __future__ import annotations
 
 import base64
+import hashlib
 import json
 from dataclasses import asdict
 from pathlib import Path
@@ -54,18 +55,24 @@ async def restore(directory: Path) -> Simulation:
     spec = SealClusterSpec.model_validate_json((directory / "spec.json").read_text())
     record = StateRecord.loads((directory / "state.json").read_text())
     sim = Simulation(SEED)
-    built = [_parse_image(document) for document in json.loads((directory / "images.json").read_text())]
-    sim.images.images = {(b.info.ref, b.info.arch): b for b in built}
+    sim.images.images = recorded_images(directory)
     sim.management.pki = _parse_pki(_read(directory / "authorities.json"))
     sim.management.state = StateRecord(record.cluster_id, pki_created=True).dumps()
     sim.wish(spec)
     await create_cluster(sim)
     await sim.operators[-1].kill()
     for machine in sim.world.machines.values():
-        _restore_machine(machine, directory / "machines" / machine.name)
+        restore_machine(machine, directory / "machines" / machine.name)
     sim.management.state = record.dumps()
     sim.management.version += 1
     return sim
+
+
+def folder_digest(directory: Path) -> str:
+    """Digest of the names and contents of all files of a release."""
+    files = sorted(path for path in directory.rglob("*") if path.is_file())
+    lines = (f"{hashlib.sha256(path.read_bytes()).hexdigest()} {path.relative_to(directory)}\n" for path in files)
+    return hashlib.sha256("".join(lines).encode()).hexdigest()
 
 
 async def create_cluster(sim: Simulation) -> None:
@@ -92,7 +99,8 @@ def _journal_line(entry: JournalEntry) -> str:
     return f"j1 {entry.time:.0f} {entry.state} {entry.step} {entry.digest} {entry.attempt} {rc} ."
 
 
-def _restore_machine(machine: Machine, directory: Path) -> None:
+def restore_machine(machine: Machine, directory: Path) -> None:
+    """Replace the machine's records and managed files with the stored ones."""
     machine.owner = host_records.owner((directory / "owner").read_text())
     machine.fence = host_records.fence((directory / "fence").read_text())
     machine.journal, _ = host_records.journal_and_jobs((directory / "journal").read_text().splitlines(), [])
@@ -102,6 +110,12 @@ def _restore_machine(machine: Machine, directory: Path) -> None:
 
 
 # --- images ----------------------------------------------------------------------------------------------------------
+def recorded_images(directory: Path) -> dict[tuple[str, str], Built]:
+    """The images of a recorded cluster, by reference and architecture."""
+    built = [_parse_image(document) for document in json.loads((directory / "images.json").read_text())]
+    return {(b.info.ref, b.info.arch): b for b in built}
+
+
 def _image_document(built: Built) -> dict[str, Any]:
     return {"info": asdict(built.info), "content": {digest: _base64(data) for digest, data in sorted(built.content.items())}}
 

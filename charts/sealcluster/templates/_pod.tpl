@@ -50,7 +50,7 @@
 - name: SEALCLUSTER_ARGOCD_NAMESPACE
   value: {{ . }}
 {{- end }}
-{{- if .Values.ui.enabled }}
+{{- if (.Values.ui).enabled }}
 - name: SEALCLUSTER_UI_TLS
   value: /etc/sealcluster/ui
 - name: SEALCLUSTER_UI_PORT
@@ -71,7 +71,7 @@
   mountPath: /var/lib/sealcluster/archives
   readOnly: true
 {{- end }}
-{{- if .Values.ui.enabled }}
+{{- if (.Values.ui).enabled }}
 - name: ui-tls
   mountPath: /etc/sealcluster/ui
   readOnly: true
@@ -104,7 +104,7 @@
     claimName: {{ . }}
     readOnly: true
 {{- end }}
-{{- if .Values.ui.enabled }}
+{{- if (.Values.ui).enabled }}
 - name: ui-tls
   secret:
     secretName: {{ required "ui.tlsSecret: name a Secret with the certificate of the live page; viewers send tokens, so it needs TLS" .Values.ui.tlsSecret }}

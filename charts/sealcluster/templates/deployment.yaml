@@ -65,7 +65,7 @@ spec:
         - name: http
           containerPort: {{ .Values.operator.listenPort }}
           protocol: TCP
-        {{- if .Values.ui.enabled }}
+        {{- if (.Values.ui).enabled }}
         - name: ui
           containerPort: {{ .Values.ui.port }}
           protocol: TCP

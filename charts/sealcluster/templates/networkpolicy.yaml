@@ -16,7 +16,7 @@ spec:
     {{- with .Values.networkPolicy.from }}
     from: {{- toYaml . | nindent 4 }}
     {{- end }}
-  {{- if .Values.ui.enabled }}
+  {{- if (.Values.ui).enabled }}
   - ports:
     - port: ui
       protocol: TCP

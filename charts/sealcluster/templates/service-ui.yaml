@@ -1,4 +1,4 @@
-{{- if .Values.ui.enabled }}
+{{- if (.Values.ui).enabled }}
 apiVersion: v1
 kind: Service
 metadata:

@@ -3,6 +3,9 @@
 Depends only on pydantic and the standard library.
 """
 
+from typing import TYPE_CHECKING
+
+from sealcluster.api import deprecated
 from sealcluster.api.base import ApiModel
 from sealcluster.api.cluster import (
     ACKNOWLEDGE_LOST_ANNOTATION,
@@ -152,3 +155,7 @@ __all__ = [
     "validate",
     "validate_change",
 ]
+
+if not TYPE_CHECKING:  # a type checker would take every mistyped name for a deprecated one
+    __getattr__ = deprecated.resolve
+    __all__ += deprecated.NAMES  # noqa: PLE0605 - a list of strings

@@ -4,7 +4,9 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, ClassVar
 
-from pydantic import AfterValidator, ConfigDict, Field, StringConstraints
+from pydantic import AfterValidator, ConfigDict, Field, GetJsonSchemaHandler, StringConstraints
+from pydantic.json_schema import JsonSchemaValue
+from pydantic_core import CoreSchema
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.scalars import Env, Flag, HostName, IPv4, Labels, Port, unique
@@ -18,9 +20,24 @@ class Role(StrEnum):
     WORKER = "worker"
     REGISTRY = "registry"
 
+    MASTER = CONTROL_PLANE
+    NODE = WORKER
+
+    @classmethod
+    def _missing_(cls, value: object) -> "Role | None":
+        """Reads sealos' names, so that the rest of the code sees only one spelling of each role."""
+        return next((cls(role) for role, name in SEALOS_ROLES.items() if name == value), None)
+
+    @classmethod
+    def __get_pydantic_json_schema__(cls, _core: CoreSchema, _handler: GetJsonSchemaHandler) -> JsonSchemaValue:
+        return {"type": "string", "description": cls.__doc__, "enum": list(ROLE_NAMES)}
+
 
 SEALOS_ROLES: Mapping[str, str] = {Role.CONTROL_PLANE: "master", Role.WORKER: "node", Role.REGISTRY: "registry"}
 """sealos' names of the roles. Image scripts, Clusterfiles and the state record use them."""
+
+ROLE_NAMES = tuple(dict.fromkeys([*map(str, Role), *SEALOS_ROLES.values()]))
+"""Every spelling of a role that manifests and options may use."""
 
 
 class TaintEffect(StrEnum):
@@ -66,7 +83,7 @@ class Host(ApiModel):
 
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
-            cel="self.roles.exists_one(r, r == 'control-plane' || r == 'worker')",
+            cel="self.roles.exists_one(r, r != 'registry')",
             holds=lambda host: (Role.CONTROL_PLANE in host.roles) != (Role.WORKER in host.roles),
             message="needs exactly one of control-plane and worker; registry only in addition to one of them",
             field="roles",
@@ -85,7 +102,8 @@ class Host(ApiModel):
 
     roles: Roles
     """Either control-plane or worker. If you change this role, the host is removed from the cluster and joins again. Add registry to
-    run the cluster's registry on this host; if no host has this role, a control-plane host runs the registry."""
+    run the cluster's registry on this host; if no host has this role, a control-plane host runs the registry. master and node
+    are other spellings of control-plane and worker."""
 
     port: Port | None = None
     """Port of the SSH server. Default: spec.ssh.port."""
@@ -112,3 +130,13 @@ class Host(ApiModel):
     def is_control_plane(self) -> bool:
         """True if the host has the role control-plane."""
         return Role.CONTROL_PLANE in self.roles
+
+    @property
+    def is_master(self) -> bool:
+        """Deprecated: use `is_control_plane`."""
+        return self.is_control_plane
+
+    @property
+    def internal_ip(self) -> str:
+        """Address at which the other hosts reach this host."""
+        return self.node_ip or self.address

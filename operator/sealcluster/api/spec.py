@@ -14,7 +14,10 @@ from sealcluster.api.lifecycle import Certificates, DeletionPolicy, Rollout
 from sealcluster.api.network import Endpoint, Network, Registry
 from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.scalars import MAX_HOSTS, Env, Flag, unique, unique_by
-from sealcluster.api.ssh import SSHSettings
+from sealcluster.api.ssh import SSHSettings, effective_ssh
+
+_CONTROL_PLANE = "('control-plane' in h.roles || 'master' in h.roles)"
+"""CEL that is true for a control-plane host `h`. The API server sees roles as they were typed."""
 
 
 def _disjoint(first: str, second: str) -> bool:
@@ -35,15 +38,15 @@ class SealClusterSpec(ApiModel):
 
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
-            cel="self.hosts.exists(h, 'control-plane' in h.roles)",
+            cel=f"self.hosts.exists(h, {_CONTROL_PLANE})",
             holds=lambda spec: any(Role.CONTROL_PLANE in host.roles for host in spec.hosts),
             message="needs at least one host with the role control-plane",
             field="hosts",
         ),
         Rule(
-            cel="!self.hosts.exists(h, 'control-plane' in h.roles && has(h.maintenance) && h.maintenance)"
-            " || self.hosts.filter(h, 'control-plane' in h.roles && has(h.maintenance) && h.maintenance).size() * 2"
-            " < self.hosts.filter(h, 'control-plane' in h.roles).size()",
+            cel=f"!self.hosts.exists(h, has(h.maintenance) && h.maintenance && {_CONTROL_PLANE})"
+            f" || self.hosts.filter(h, has(h.maintenance) && h.maintenance && {_CONTROL_PLANE}).size() * 2"
+            f" < self.hosts.filter(h, {_CONTROL_PLANE}).size()",
             holds=lambda spec: (
                 (aside := sum(bool(h.maintenance) for h in spec.control_plane())) == 0 or aside * 2 < len(spec.control_plane())
             ),
@@ -119,6 +122,22 @@ class SealClusterSpec(ApiModel):
     def control_plane(self) -> tuple[Host, ...]:
         """Returns the control-plane hosts, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if host.is_control_plane)
+
+    def masters(self) -> tuple[Host, ...]:
+        """Deprecated: use `control_plane`."""
+        return self.control_plane()
+
+    def workers(self) -> tuple[Host, ...]:
+        """Returns the workers, in the order of spec.hosts."""
+        return tuple(host for host in self.hosts if not host.is_control_plane)
+
+    def host(self, name: str) -> Host | None:
+        """Returns the entry of `hosts` with this name, or None."""
+        return next((host for host in self.hosts if host.name == name), None)
+
+    def ssh_settings(self, host: Host) -> SSHSettings:
+        """Returns spec.ssh with the overrides of this host."""
+        return effective_ssh(self.ssh, host.ssh, host.port)
 
     def image(self, name: str) -> ClusterImage | None:
         """Returns the entry of `images` with this name, or None."""

@@ -4,10 +4,11 @@ Texts and lists are bounded, so that an object with 2,000 hosts stays under 1 Mi
 CLI can read the status of a newer operator.
 """
 
+from collections.abc import Mapping
 from enum import StrEnum
-from typing import Annotated
+from typing import Annotated, Any
 
-from pydantic import ConfigDict, Field, StringConstraints
+from pydantic import ConfigDict, Field, StringConstraints, model_validator
 
 from sealcluster.api.base import ApiModel
 from sealcluster.api.hosts import Role
@@ -139,6 +140,9 @@ class NodeCounts(StatusModel):
     control_plane: Annotated[str, StringConstraints(max_length=16)] = "0/0"
     """Ready and desired control-plane hosts, such as 2/3."""
 
+    masters: Annotated[str, StringConstraints(max_length=16)] | None = None
+    """Deprecated: use controlPlane, which has the same value."""
+
     workers: Annotated[str, StringConstraints(max_length=16)] = "0/0"
     """Ready and desired workers, such as 4/5."""
 
@@ -147,6 +151,16 @@ class NodeCounts(StatusModel):
 
     desired: Count = 0
     """Number of hosts in the spec."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _both_names(cls, data: Any) -> Any:
+        """A status that has only `masters` gets the default of `controlPlane` from the API server."""
+        if not isinstance(data, Mapping):
+            return data
+        names = ("controlPlane", "control_plane", "masters")
+        count = next((data[name] for name in names if data.get(name) not in (None, "0/0")), "0/0")
+        return {**data, "controlPlane": count, "masters": count}
 
 
 class PhaseStart(StatusModel):
@@ -270,6 +284,9 @@ class Failure(StatusModel):
     remedy: Annotated[str, StringConstraints(max_length=1024)] | None = None
     """What you can do about the failure."""
 
+    hint: Annotated[str, StringConstraints(max_length=1024)] | None = None
+    """Deprecated: use remedy, which has the same value."""
+
     output: Annotated[str, StringConstraints(max_length=8192)] | None = None
     """Last lines of the command's output, without secrets."""
 
@@ -279,6 +296,14 @@ class Failure(StatusModel):
 
     time: Time
     """Time of the failure."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _both_names(cls, data: Any) -> Any:
+        if not isinstance(data, Mapping):
+            return data
+        remedy = data.get("remedy") or data.get("hint")
+        return {**data, "remedy": remedy, "hint": remedy} if remedy else data
 
 
 class CertificateExpiry(StatusModel):

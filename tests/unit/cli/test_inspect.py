@@ -34,6 +34,7 @@ def test_plan_as_data(cli, manifest):
         "what": "claim",
         "why": "it belongs to no cluster",
         "waitingFor": None,
+        "after": None,
         "blockedBy": None,
         "disruptive": False,
     }

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from sealcluster.api import Host, Role, SealCluster
+from sealcluster.api.hosts import ROLE_NAMES
 from sealcluster.cli.session import desired_of
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostTarget, Management
@@ -23,7 +24,7 @@ def select_hosts(cluster: SealCluster, *, hosts: str = "", roles: str = "") -> t
             remedy=f"use one of {', '.join(h.name for h in cluster.spec.hosts[:20])}",
         )
     wanted_roles = {word.strip() for word in roles.split(",") if word.strip()}
-    invalid = sorted(wanted_roles - set(Role))
+    invalid = sorted(wanted_roles - set(ROLE_NAMES))
     if invalid:
         raise TerminalError(
             f"selecting hosts: {', '.join(invalid)} is not a role", reason="InvalidSpec", remedy="use control-plane, worker or registry"
@@ -31,7 +32,7 @@ def select_hosts(cluster: SealCluster, *, hosts: str = "", roles: str = "") -> t
     found = tuple(
         host
         for host in cluster.spec.hosts
-        if (not names or {host.name, host.address} & names) and (not wanted_roles or wanted_roles & {r.value for r in host.roles})
+        if (not names or {host.name, host.address} & names) and (not wanted_roles or set(map(Role, wanted_roles)) & set(host.roles))
     )
     if not found:
         raise TerminalError("selecting hosts: no host matches", reason="InvalidSpec", remedy="check --roles and --hosts")

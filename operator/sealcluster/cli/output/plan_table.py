@@ -30,6 +30,7 @@ def document(report: Report) -> dict[str, Any]:
                 "what": action.title,
                 "why": action.why,
                 "waitingFor": action.waiting_for or None,
+                "after": action.waiting_for or None,  # deprecated
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
             }
@@ -41,6 +42,7 @@ def document(report: Report) -> dict[str, Any]:
                 "reason": problem.reason,
                 "message": problem.message,
                 "remedy": cli_remedy(problem.remedy) or None,
+                "hint": cli_remedy(problem.remedy) or None,  # deprecated
                 "needsPerson": problem.terminal,
                 "concernsCluster": problem.cluster,
             }

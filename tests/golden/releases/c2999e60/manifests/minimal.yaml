@@ -1,0 +1,15 @@
+# The least that can be written: everything else has a default.
+apiVersion: sealcluster.io/v1alpha1
+kind: SealCluster
+metadata:
+  name: minimal
+spec:
+  images:
+  - {name: kubernetes, ref: "registry.example/kubernetes:v1.34.4"}
+  - {name: network, ref: "registry.example/cilium:v1.18.2"}
+  ssh:
+    credentialsSecretRef: {name: hosts-ssh}
+    hostKeys: {knownHostsSecretRef: {name: hosts-ssh, key: known_hosts}}
+  hosts:
+  - {name: master-1, address: 192.0.2.11, roles: [master]}
+  - {name: worker-1, address: 192.0.2.21, roles: [node]}

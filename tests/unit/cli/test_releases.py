@@ -1,0 +1,181 @@
+"""What a release offered or stored keeps working. The files in tests/golden/releases were written by that release."""
+
+import json
+import re
+import shutil
+
+import pytest
+import yaml
+from public_interface import interface, key_paths
+
+from labkit.manifests import ROOT
+from sealcluster import api
+from sealcluster.cli.input.manifests import read_manifests
+from sealcluster.cli.state.records import Records
+from sealcluster.core.state import StateRecord
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.resources import SEALCLUSTERS, SECRETS
+from simulator.release_records import folder_digest, recorded_images, restore_machine
+
+from .test_pivot import is_ready, operate
+
+GOLDEN = ROOT / "tests/golden/releases"
+DIGESTS = {
+    "0.1": "f14df5826c304187b2d2ffe820d157475f21f90be9b82bdd6d6c23eeae5ce34d",
+    "c2999e60": "87983d95b3fd4633227f62a4de6cfa1cfc09ee60efeb287be64c894fba4e5ed1",
+    "0dbad1e2": "0f21ba539b4d835a8251e0c723f5fc28325840ecdc9487783980475ca106a867",
+}
+"""Never change one. If a release's file makes a test fail, users of that release have the same file."""
+RELEASES = sorted(path.parent for path in GOLDEN.glob("*/interface.txt"))
+PAGE = ROOT / "docs/upgrading.md"
+
+each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
+
+
+def copy_state_directory(cli, source):
+    """Git keeps no modes, so they are set as the release had them."""
+    shutil.rmtree(cli.state, ignore_errors=True)
+    shutil.copytree(source, cli.state)
+    for path in cli.state.rglob("*"):
+        path.chmod(0o700 if path.is_dir() else 0o600)
+
+
+def running_cluster(cli, release):
+    """Creates the release's cluster again, with its identity, and gives hosts and state directory the release's files."""
+    hosts, directory = release / "cluster/hosts", release / "cluster/state-directory"
+    machines = cli.machines("a", "b")
+    cli.environment.images.images = recorded_images(hosts)
+    copy_state_directory(cli, directory)
+    record = StateRecord.loads((hosts / "state.json").read_text())
+    (cli.state / "default/state.json").write_text(StateRecord(record.cluster_id, pki_created=True).dumps())
+    created = cli("retry")
+    assert created.code == 0, created.err
+    for name, machine in machines.items():
+        restore_machine(machine, hosts / "machines" / name)
+    # The simulator's notation of a kubeconfig is no stored format, and differs between releases.
+    kubeconfig = (cli.state / "default/kubeconfig").read_text()
+    copy_state_directory(cli, directory)
+    (cli.state / "default/kubeconfig").write_text(kubeconfig)
+    return set(cli.environment.world.ledger.starts)
+
+
+def steps_since(cli, started):
+    return {key[1] for key in cli.environment.world.ledger.starts if key not in started} - {"fence"}
+
+
+def test_no_file_of_a_release_was_edited():
+    assert {path.name: folder_digest(path) for path in GOLDEN.iterdir() if path.is_dir()} == DIGESTS
+
+
+@each_release
+def test_what_a_release_offered_exists_or_is_listed_as_removed(release):
+    listed = set(re.findall(r"`([^`]+)`", PAGE.read_text()))
+    gone = set((release / "interface.txt").read_text().splitlines()) - set(interface())
+    assert sorted(line for line in gone if line.partition(" ")[2] not in listed) == []
+    assert [line for line in gone if line.startswith(("command", "option", "field", "metric", "alert"))] == []
+
+
+def test_every_former_phase_has_a_recording_rule_and_a_successor():
+    former = yaml.safe_load((ROOT / "charts/sealcluster/files/former-phases.yaml").read_text())
+    offered = {line for release in RELEASES for line in (release / "interface.txt").read_text().splitlines()}
+    today = set(interface())
+    assert {line for line in offered - today if line.startswith("phase ")} == {f"phase {name}" for name in former}
+    for name, successor in former.items():
+        assert f"phase {successor}" in today
+        assert f"| `{name}` | `{successor}` |" in PAGE.read_text()
+
+
+def test_deprecated_python_names_mean_what_they_meant():
+    assert (api.Role.MASTER, api.Role("node")) == (api.Role.CONTROL_PLANE, api.Role.WORKER)
+    assert api.hint(api.Reason.CLOCK_SKEW) == api.CATALOGUE[api.Reason.CLOCK_SKEW].cure != ""
+    assert (api.is_terminal(api.Reason.INVALID_SPEC), api.is_terminal(api.Reason.CLUSTER_READY)) == (True, False)
+    blocked = api.Account(blocked=api.Note(api.Reason.INVALID_SPEC, "wrong"))
+    assert api.summarize(blocked)[api.ConditionType.STALLED] == api.Finding.true(api.Reason.INVALID_SPEC, "wrong")
+    spec = read_manifests(GOLDEN / "c2999e60/manifests/minimal.yaml").cluster.spec
+    assert (*spec.masters(), *spec.workers()) == spec.hosts
+    first = spec.host(spec.hosts[0].name)
+    assert (first.is_master, first.internal_ip, spec.ssh_settings(first)) == (True, first.address, spec.ssh)
+    assert not hasattr(api, "Acount")
+
+
+@pytest.mark.parametrize("path", sorted(GOLDEN.glob("*/manifests/*.yaml")), ids=lambda path: f"{path.parts[-3]}/{path.name}")
+def test_the_manifests_of_a_release_are_accepted(path):
+    assert read_manifests(path).cluster.spec.control_plane()
+
+
+@pytest.mark.parametrize("roles", [["master", "control-plane"], ["master", "worker"], ["node", "worker"], ["Master"]])
+def test_two_spellings_are_not_two_roles(roles):
+    with pytest.raises(ValueError, match="roles"):
+        api.Host(name="a", address="10.0.0.1", roles=roles)
+
+
+@each_release
+def test_json_output_has_every_key_that_it_had(cli, release):
+    cli.machines("a", "b")
+    cli.environment.images.failing = 1_000_000
+    copy_state_directory(cli, release / "failed/state-directory")
+    before = json.loads((release / "failed/output/logs.json").read_text())["failures"][0]
+    stored = json.loads(cli("logs", "-o", "json").out)["failures"][0]
+    assert stored["remedy"] == stored["hint"] == before.get("remedy", before.get("hint")) != ""
+    for path in (release / "failed/output").iterdir():
+        today = json.loads(cli(path.stem, "-o", "json").out)
+        assert key_paths(json.loads(path.read_text())) - key_paths(today) == set(), path.stem
+
+
+def test_a_status_with_only_the_former_fields_is_read_whole():
+    stored = json.loads((GOLDEN / "c2999e60/failed/output/status.json").read_text())["status"]
+    stored["nodes"] |= {"masters": "2/3", "controlPlane": "0/0"}  # the API server adds the default
+    status = api.SealClusterStatus.model_validate(stored)
+    assert status.nodes.control_plane == status.nodes.masters == "2/3"
+    assert status.last_failure.remedy == status.last_failure.hint == stored["lastFailure"]["hint"]
+
+
+@each_release
+def test_a_state_directory_opens_and_its_cluster_is_left_alone(cli, release):
+    started = running_cluster(cli, release)
+    assert cli("status", "--exit-code").code == 0
+    assert cli("plan", "--exit-code").code == 0
+    assert cli("exec", "-r", "master", "--", "true").out == cli("exec", "-r", "control-plane", "--", "true").out != ""
+    assert "default-w1" in cli("exec", "-r", "node", "--", "true").out
+    assert "nothing to do" in cli.run(nodes="10.0.0.12").err
+    assert steps_since(cli, started) == set()
+
+
+def test_another_spelling_of_the_roles_changes_nothing(cli):
+    started = running_cluster(cli, GOLDEN / "c2999e60")
+    former = (cli.state / "default/cluster.yaml").read_text()
+    current = former.replace("- master\n", "- control-plane\n").replace("- node\n", "- worker\n")
+    assert former != current
+    for text in (current, former):
+        assert "nothing to do" in cli("apply", "-f", "-", stdin=text).err
+    assert Records(cli.state, "default").last_applied().metadata.generation == 1
+    assert steps_since(cli, started) == set()
+
+
+@each_release
+def test_the_operator_takes_up_the_objects_of_a_release(cli, release):
+    started = running_cluster(cli, release)
+    client = KubeClient(cli.environment.kube)
+    for entry in json.loads((release / "cluster/objects.json").read_text()):
+        resource = {"secrets": SECRETS, "sealclusters": SEALCLUSTERS}[entry["plural"]]
+        body = entry["object"]
+        metadata = {key: body["metadata"][key] for key in ("name", "labels", "finalizers") if key in body["metadata"]}
+        cli.environment.run(client.create(resource, {**body, "metadata": metadata}, "clusters"))
+        if "status" in body:
+            status = {"metadata": {"name": metadata["name"]}, "status": body["status"]}
+            cli.environment.run(client.apply(resource, status, "clusters", subresource="status"))
+            # Only a status of today's operator can be Ready for the next generation.
+            cli.environment.run(client.patch(resource, metadata["name"], {"spec": {"deletionPolicy": "Reset"}}, "clusters"))
+    status = operate(cli, lambda status: is_ready(status) and status["observedGeneration"] == 2)
+    assert status["nodes"]["controlPlane"] == status["nodes"]["masters"] == "1/1"
+    assert steps_since(cli, started) == set()
+
+
+@pytest.mark.parametrize("backup", sorted(GOLDEN.glob("*/cluster/backup.age")), ids=lambda path: path.parts[-3])
+def test_a_backup_of_a_release_brings_the_records_back(cli, backup):
+    started = running_cluster(cli, backup.parents[1])
+    shutil.rmtree(cli.state)
+    done = cli("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--yes")
+    assert done.code == 0, done.err
+    assert "nothing to do" in cli("retry", "--password-file", str(cli.password)).err
+    assert steps_since(cli, started) == set()
