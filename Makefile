@@ -91,7 +91,8 @@ conformance: $(STAMP) ## Kubernetes' own conformance tests on a new and on an up
 bench-scale: $(STAMP) ## one operator with 1,000 clusters, and with one cluster of 2,000 machines (models)
 	$(BIN)/python hack/bench/bench_scale.py
 
-bench: $(STAMP) ## the product against a shell script on fresh machines, in one run
+bench: $(STAMP) ## on a quiet computer: the tests' limits of time, then the product against a shell script on fresh machines
+	$(BIN)/pytest -q --limits tests/unit tests/integration tests/e2e
 	$(BIN)/python hack/bench/bench.py
 
 sim: $(STAMP) ## simulated creations and upgrades with faults: make sim SEED=1 RUNS=2000

@@ -26,7 +26,7 @@ def message_with(here, words, seconds):
     return wait_for(f"a condition that says {words!r}", look, seconds)
 
 
-def test_the_first_master_and_registry_is_powered_off_and_replaced(managed, fault):
+def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, managed, fault):
     here = managed(5)
     lab, machines = here.site.lab, here.site.lab.machines
     trio = here.site.document(["m1", "m2", "m3"])
@@ -48,7 +48,7 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(managed, faul
     fault.power_off(lab, lost)
     began = time.monotonic()
     wait_for("Ready to turn False", lambda: here.condition("Ready").get("status") == "False", 90)
-    assert time.monotonic() - began < 75
+    limit(time.monotonic() - began, 75)
     assert "m1" in here.condition("Ready")["message"]
     assert here.condition("Available")["status"] == "True"
 

@@ -194,7 +194,7 @@ def install(host, address, *, unused=True):
     return process.returncode, output
 
 
-def test_an_address_that_another_machine_has_is_refused(hosts):
+def test_an_address_that_another_machine_has_is_refused(limit, hosts):
     m1, m2, client = hosts
     client.ip("addr", "add", f"{ADDRESS}/24", "dev", "eth0")
     code, output = install(m1, ADDRESS)
@@ -206,7 +206,7 @@ def test_an_address_that_another_machine_has_is_refused(hosts):
     client.ip("addr", "del", f"{ADDRESS}/24", "dev", "eth0")
     began = time.monotonic()
     assert install(m2, ADDRESS) == (0, "")
-    assert time.monotonic() - began < 10
+    limit(time.monotonic() - began, 10)
     assert "restart sealcluster-address.service" in (m2.folder / "systemctl").read_text()
     assert install(m2, "") == (0, "")
     assert not list((m2.folder / "etc/systemd/system").iterdir())

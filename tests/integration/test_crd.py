@@ -197,7 +197,7 @@ def test_bad_status_is_refused(seal_plane: Plane) -> None:
         assert field in answer["message"]
 
 
-def test_2000_hosts_with_everything_fit_and_one_more_does_not(seal_plane: Plane) -> None:
+def test_2000_hosts_with_everything_fit_and_one_more_does_not(limit, seal_plane: Plane) -> None:
     """The rules' cost at the largest object: the API server stops a rule that costs too much."""
 
     def hosts(count: int) -> list[dict[str, Any]]:
@@ -216,7 +216,7 @@ def test_2000_hosts_with_everything_fit_and_one_more_does_not(seal_plane: Plane)
     started = time.monotonic()
     status, answer = send(seal_plane, "POST", COLLECTION, big)
     assert status == 201, answer
-    assert time.monotonic() - started < 10
+    limit(time.monotonic() - started, 10)
     assert parse(answer).spec.control_plane()[2].name == "host-2"
     status, answer = send(seal_plane, "POST", COLLECTION, manifest({"hosts": hosts(2001)}, "bigger"))
     assert status == 422

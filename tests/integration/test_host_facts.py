@@ -6,6 +6,7 @@ import os
 import shutil
 import socket
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -222,16 +223,18 @@ async def test_a_users_container_that_is_called_etcd_is_not_asked(m1, client):
     assert facts.etcd.members[0].name == "m1"
 
 
-async def test_probes_run_side_by_side(m1):
-    with socket.create_server(("127.0.0.1", 0)) as open_port:
-        port = open_port.getsockname()[1]
-        dark = tuple((f"192.0.2.{n}", 80) for n in range(100, 110))
+async def test_probes_run_side_by_side(limit, m1):
+    with ExitStack() as sockets:
+        port = sockets.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        dark = tuple(sockets.enter_context(socket.create_server(("127.0.0.1", 0), backlog=0)).getsockname() for _ in range(10))
+        for address in dark:  # with a full queue, the kernel drops further attempts as a firewall does
+            sockets.enter_context(socket.create_connection(address))
         began = time.monotonic()
         facts = await m1.port().facts(FactsQuery(probe=(("127.0.0.1", port), ("127.0.0.1", 1), *dark)))
     assert facts.answers == {("127.0.0.1", port)}
     assert facts.unanswered == {("127.0.0.1", 1), *dark}
     assert facts.refused == {("127.0.0.1", 1)}
-    assert time.monotonic() - began < 8
+    limit(time.monotonic() - began, 8)
 
 
 async def test_only_load_balancers_that_are_on_the_host_are_probed(m1):

@@ -185,16 +185,17 @@ async def test_a_full_disk_is_named_and_heals(lab, hosts, fault):
     assert (await port.run(job(PutFiles((File("/etc/big", b"x" * 3_000_000),)), "files"), 1, FENCE)).rc == 0
 
 
-async def test_files_are_put_quickly(lab, hosts):
+async def test_files_are_put_quickly(limit, lab, hosts):
     port = await claimed(hosts, lab.machines["m1"])
     await port.facts(FactsQuery())
     took = []
     for n in range(7):
         began = time.perf_counter()
-        await port.run(job(PutFiles((File("/etc/quick", f"{n} {time.time_ns()}".encode()),)), unique("quick")), 1, FENCE)
+        result = await port.run(job(PutFiles((File("/etc/quick", f"{n} {time.time_ns()}".encode()),)), unique("quick")), 1, FENCE)
         took.append(time.perf_counter() - began)
+        assert result.rc == 0
     print(f"PutFiles: median {statistics.median(took) * 1e3:.0f} ms, best {min(took) * 1e3:.0f} ms")  # noqa: T201 -- a measurement
-    assert min(took) < 1
+    limit(min(took), 1)
 
 
 POLICY = CertificatePolicy("v1.34.4", "10.96.0.0/22", "cluster.local", 86400 * 3650, 86400 * 36500)

@@ -118,16 +118,16 @@ async def test_dns_is_ready_when_one_of_its_pods_is(workload: KubeWorkload, clie
 
 
 async def test_masters_that_are_down_or_hang_cost_one_probe_and_are_named(
-    workloads: KubeWorkloads, master: Endpoint, down: Endpoint, hanging: Endpoint
+    limit, workloads: KubeWorkloads, master: Endpoint, down: Endpoint, hanging: Endpoint
 ) -> None:
     workload = workloads.open("demo", [hanging, down, master], "localhost", NO_PKI)
     began = time.monotonic()
     facts = await workload.facts()
     assert (facts.reachable, facts.ready_control_plane) == (True, {"m1"})
-    assert time.monotonic() - began < PROBE_SECONDS + 2
+    limit(time.monotonic() - began, PROBE_SECONDS + 2)
     began = time.monotonic()
     await workload.ensure_token(TOKEN, 60)
-    assert time.monotonic() - began < PROBE_SECONDS, "the healthy master was not asked first"
+    limit(time.monotonic() - began, PROBE_SECONDS, "a request after the probe")
 
 
 async def test_no_master_answers(workloads: KubeWorkloads, down: Endpoint) -> None:

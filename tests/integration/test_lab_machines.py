@@ -32,12 +32,12 @@ def text(done: subprocess.CompletedProcess[bytes]) -> str:
     return done.stdout.decode().strip()
 
 
-def test_five_boot_in_under_30_seconds(machines: Machines) -> None:
+def test_five_boot_in_under_30_seconds(limit, machines: Machines) -> None:
     machines(1)  # builds the root file system if the cache lacks it
     began = time.monotonic()
     lab = machines(5)
     took = time.monotonic() - began
-    assert took < 30
+    limit(took, 30)
     assert len({machine.machine_id for machine in lab.machines.values()}) == 5
     assert len({key for machine in lab.machines.values() for key in machine.host_keys}) == 15
     for machine in lab.machines.values():
@@ -70,11 +70,11 @@ def test_has_what_kubernetes_needs_of_a_computer(lab: Lab) -> None:
     machine.exec("iptables -t nat -A POSTROUTING -j MASQUERADE && iptables -t nat -F && nft list ruleset")
 
 
-def test_an_unknown_name_is_refused_at_once(lab: Lab) -> None:
+def test_an_unknown_name_is_refused_at_once(limit, lab: Lab) -> None:
     began = time.monotonic()
     for _ in range(20):
         assert lab.machines["m1"].exec("getent hosts absent.example", check=False).returncode == 2
-    assert time.monotonic() - began < 10
+    limit(time.monotonic() - began, 10)
 
 
 def test_password_sudo_and_port_are_as_asked_for(lab: Lab) -> None:

@@ -39,7 +39,7 @@ def test_a_cut_link_swallows_everything_until_it_is_healed(lab: Lab, fault: Modu
     assert answers(machine)
 
 
-def test_a_throttled_link_is_slow_both_ways(lab: Lab, fault: ModuleType) -> None:
+def test_a_throttled_link_is_slow_both_ways(limit, lab: Lab, fault: ModuleType) -> None:
     machine = lab.machines["m1"]
 
     def seconds() -> tuple[float, float]:
@@ -52,7 +52,7 @@ def test_a_throttled_link_is_slow_both_ways(lab: Lab, fault: ModuleType) -> None
     fault.throttle(lab, machine, "8mbit")
     assert min(seconds()) > 1.2
     fault.unthrottle(lab, machine)
-    assert max(seconds()) < 1.2
+    limit(max(seconds()), 1.2)
 
 
 def test_power_off_keeps_the_disk_and_nothing_else(lab: Lab, fault: ModuleType) -> None:
@@ -70,12 +70,12 @@ def test_power_off_keeps_the_disk_and_nothing_else(lab: Lab, fault: ModuleType) 
     assert b"192.0.2.9" not in machine.exec("cat /etc/hosts").stdout  # as cloud-init does
 
 
-def test_hosts_entries_survive_a_reboot_where_nothing_manages_them(lab: Lab, fault: ModuleType) -> None:
+def test_hosts_entries_survive_a_reboot_where_nothing_manages_them(limit, lab: Lab, fault: ModuleType) -> None:
     machine = lab.machines["m2"]
     machine.exec("echo 192.0.2.9 x >> /etc/hosts")
     began = time.monotonic()
     fault.reboot(lab, machine)
-    assert time.monotonic() - began < 30
+    limit(time.monotonic() - began, 30)
     assert b"192.0.2.9" in machine.exec("cat /etc/hosts").stdout
     assert b"eth0" in machine.exec("ip route show default").stdout
 

@@ -43,10 +43,10 @@ def nothing_left(name: str) -> bool:
     return not folder.exists() and not folder.with_suffix(".lock").exists() and not marked(folder)
 
 
-def test_is_up_in_under_15_seconds_and_down_without_a_trace(name: str) -> None:
+def test_is_up_in_under_15_seconds_and_down_without_a_trace(limit, name: str) -> None:
     started = time.monotonic()
     plane = Plane.up(name)
-    assert time.monotonic() - started < 15
+    limit(time.monotonic() - started, 15)
     assert plane.kubeconfig.stat().st_mode & 0o777 == 0o600
     assert len(marked(plane.folder)) == 3
     plane.down()

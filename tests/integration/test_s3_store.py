@@ -130,7 +130,8 @@ async def test_a_server_with_its_own_certificate_authority(tmp_path, monkeypatch
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "localhost", "169.254.169.254", "0x7f000001"])
-async def test_a_tenant_cannot_reach_the_operators_own_machine(server, host):
+async def test_a_tenant_cannot_reach_the_operators_own_machine(server, host, monkeypatch):
+    monkeypatch.setattr("sealcluster.backup.store.S3Store", lambda *_, **__: pytest.fail("the endpoint was not refused"))
     with pytest.raises(TerminalError, match="an address of the operator's own machine"):
         await S3Backups(trusted=False).list(target_on(server, endpoint=f"https://{host}"))
 

@@ -11,10 +11,10 @@ from sshkit.jobs import COUNT, runs, until
 from sshkit.machine import OURS, job
 
 
-async def test_a_job_runs_and_its_words_come_back(m1):
+async def test_a_job_runs_and_its_words_come_back(limit, m1):
     result = await m1.port().run(job(m1.shell("echo out; echo err >&2; exit 3")), 1, OURS)
     assert (result.rc, result.log) == (3, "out\nerr")
-    assert result.seconds < 5
+    limit(result.seconds, 5)
 
 
 async def test_a_short_job_takes_one_command(m1):

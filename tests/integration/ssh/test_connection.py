@@ -145,14 +145,14 @@ async def test_a_closed_port_is_unreachable(server, pool):
     assert f"127.0.0.1:{server.port}" in str(caught.value)
 
 
-async def test_a_server_that_never_speaks_is_unreachable_in_time():
+async def test_a_server_that_never_speaks_is_unreachable_in_time(limit):
     pool = Pool(SshSettings(connect_timeout=0.5, login_timeout=0.5))
     with socket.create_server(("127.0.0.1", 0)) as silent:
         began = time.monotonic()
         with pytest.raises(TransientError) as caught:
             await say(pool.connection(HostTarget("h1", "127.0.0.1", silent.getsockname()[1], Credentials(password="x"), TOFU)))
         assert caught.value.reason == "HostUnreachable"
-        assert time.monotonic() - began < 5
+        limit(time.monotonic() - began, 5)
     await pool.close()
 
 

@@ -83,18 +83,18 @@ LOOP = '{{$x := splitList "," "' + ",".join("a" * 290) + '"}}{{range $x}}{{range
 @pytest.mark.parametrize(
     "text", [LOOP, "{{ .A }}" * 2_000, "{{/* a */}}" * 2_000, "{{ or" + " 1" * 4_000 + " }}"], ids=lambda text: text[:8]
 )
-def test_all_templates_of_an_image_share_one_budget(text):
+def test_all_templates_of_an_image_share_one_budget(limit, text):
     """Each template is within its own limits, but 4 MiB of them would take the operator minutes for every host."""
     view = cluster(image(templates={f"etc/{number}.tmpl": f"{text}{number}" for number in range((4 << 20) // len(text))}))
     began = time.process_time()
     with pytest.raises(TerminalError, match=r"rendering etc/\d+\.tmpl of image kubernetes: .* the image's templates"):
         files(view)
-    assert time.process_time() - began < 5
+    limit(time.process_time() - began, 5)
     began = time.process_time()
     with pytest.raises(TerminalError) as caught:
         files(view)
     assert (caught.value.reason, caught.value.step) == ("TemplateFailed", "render")
-    assert time.process_time() - began < 0.2  # errors are cached, too
+    limit(time.process_time() - began, 0.2)  # errors are cached, too
 
 
 @pytest.mark.thorough

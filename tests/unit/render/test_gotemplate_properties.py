@@ -21,10 +21,10 @@ def _outcome(template: str, data: Mapping[str, object]) -> dict[str, str]:
 
 @given(st.one_of(templates(), broken(), st.text(max_size=60)), DATA)
 @settings(max_examples=100, deadline=None)
-def test_ends_with_text_or_template_error(template: str, data: dict[str, object]) -> None:
+def test_ends_with_text_or_template_error(limit, template: str, data: dict[str, object]) -> None:
     started = time.monotonic()
-    _outcome(template, data)
-    assert time.monotonic() - started < 5
+    assert _outcome(template, data).keys() <= {"out", "err"}
+    limit(time.monotonic() - started, 5)
 
 
 # Where Go has an answer and we refuse on purpose. Each phrase is one of our messages.

@@ -79,14 +79,14 @@ async def test_100_viewers_of_500_hosts_cost_little_memory() -> None:
             tracemalloc.stop()
 
 
-async def test_200_clusters_and_500_hosts_are_rendered_in_a_fraction_of_a_second() -> None:
+async def test_200_clusters_and_500_hosts_are_rendered_in_a_fraction_of_a_second(limit) -> None:
     many = [cluster(f"c{n}", namespace=f"team-{n % 20}") for n in range(200)]
     async with served(StaticReader(*many, cluster("large", 497))) as url, aiohttp.ClientSession() as session:
         for path, count in (("", 201), ("clusters/team/large", 500)):
             start = time.process_time()
             async with session.get(url + path) as answer:
                 text = await answer.text()
-            assert time.process_time() - start < 0.8
+            limit(time.process_time() - start, 0.8)
             assert text.count('class="card') >= count
 
 
