@@ -43,7 +43,7 @@ def test_it_balances_and_follows(machines: Machines, image: bytes, tmp_path: Pat
     virtual.exec(f"mkdir -p {ROOT}/proc {ROOT}/dev && mount -t proc proc {ROOT}/proc && mount --bind /dev {ROOT}/dev")
     real = " ".join(f"--rs {server.address}:8080" for server in servers)
     care = f"care --vs {VIRTUAL} --health-path / --health-schem http --interval 1 --timeout 2 {real}"
-    # As in a container, only the main process gets the signal to end, not the ipvsadm with which it cleans up.
+    # As in a container, only the main process gets the signal to end, not its ipvsadm.
     settings = f"--property=KillMode=mixed --setenv=LVSCARE_NODE_IP={virtual.address} --setenv=PATH=/usr/sbin:/usr/bin"
     virtual.exec(f"systemd-run --unit=care {settings} chroot {ROOT} /usr/bin/lvscare {care}")
 
@@ -54,6 +54,9 @@ def test_it_balances_and_follows(machines: Machines, image: bytes, tmp_path: Pat
     _start(servers[0])
     _until(lambda: _answers(virtual) == {"m1", "m2"})
     virtual.exec("systemctl stop care")
+    assert _answers(virtual) == {"m1", "m2"}, "the real lvscare leaves its servers behind"
+    for _ in range(2):
+        virtual.exec(f"chroot {ROOT} /usr/bin/lvscare care --vs {VIRTUAL} --clean")
     assert b"10.103.97.2" not in virtual.exec(f"chroot {ROOT} /usr/sbin/ipvsadm -L -n").stdout
 
 

@@ -30,10 +30,21 @@ LOOPBACK = "127.0.0.1"
 _MOUNTED_CONFIG = "/etc/sealcluster/haproxy.cfg"
 
 
-def lvscare_files(*, image: str, vip: str, port: int, api_servers: Iterable[str], node_ip: str) -> tuple[File, ...]:
-    """Return lvscare's static pod. `api_servers` are host:port; `node_ip` is the worker's own address, its route to the VIP."""
+def lvscare_files(
+    *, image: str, vip: str, port: int, api_servers: Iterable[str], node_ip: str, starts_clean: bool = True
+) -> tuple[File, ...]:
+    """Return lvscare's static pod. `api_servers` are host:port; `node_ip` is the worker's own address, its route to the VIP.
+
+    lvscare never removes a server that has left its arguments, and the kernel would go on sending connections there. So the pod deletes the
+    virtual server first. Without `starts_clean`, the result is the pod that the first releases wrote.
+    """
     pod = _template("lvscare.yaml.j2").render(
-        name=LVSCARE_NAME, image=image, virtual_server=f"{vip}:{port}", api_servers=_ordered(api_servers), node_ip=node_ip
+        name=LVSCARE_NAME,
+        image=image,
+        virtual_server=f"{vip}:{port}",
+        api_servers=_ordered(api_servers),
+        node_ip=node_ip,
+        starts_clean=starts_clean,
     )
     return (File(f"{MANIFESTS}/{LVSCARE_NAME}.yaml", pod.encode(), 0o600),)
 

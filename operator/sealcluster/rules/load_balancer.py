@@ -7,6 +7,7 @@ from functools import lru_cache
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ops import File
 from sealcluster.core.view import ClusterView, HostView
@@ -105,11 +106,12 @@ def balancer_written(view: ClusterView, host: HostView) -> bool:
     assert host.facts is not None
     if any(f"{MANIFESTS}/{m}" in host.facts.files for m in other_manifests(view, host)):
         return False
-    for file in balancer_files(view, host):
-        known = host.facts.files.get(file.path)
-        if known is None or known.actual != digest_of(file):
-            return False
-    return True
+    # lvscare's pod of the first releases stays until its servers change.
+    return any(_written(host.facts, balancer_files(view, host, starts_clean=clean)) for clean in (True, False))
+
+
+def _written(facts: HostFacts, files: tuple[File, ...]) -> bool:
+    return all(file.path in facts.files and facts.files[file.path].actual == digest_of(file) for file in files)
 
 
 def other_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -117,14 +119,14 @@ def other_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     return (HAPROXY_MANIFEST,) if balancer(view, host) == LVSCARE else (LVSCARE_MANIFEST,)
 
 
-def balancer_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
+def balancer_files(view: ClusterView, host: HostView, *, starts_clean: bool = True) -> tuple[File, ...]:
     """The static pod and its configuration; none for an external load balancer."""
     kind, port, vip = balancer(view, host), int(view.spec.endpoint.port), str(view.spec.endpoint.vip)
     if kind == EXTERNAL:
         return ()
     servers = tuple(f"{h.node_ip}:{port}" for h in balanced_hosts(view))
     node_ip = host.node_ip if kind == LVSCARE else ""
-    files = _files(kind, balancer_image(view, host), vip, port, servers)
+    files = _files(kind, balancer_image(view, host), vip, port, servers, starts_clean)
     return tuple(replace(f, content=f.content.replace(ANY_NODE.encode(), node_ip.encode())) for f in files)
 
 
@@ -139,8 +141,8 @@ def balanced_hosts(view: ClusterView) -> list[HostView]:
 
 
 @lru_cache(maxsize=1024)
-def _files(kind: str, image: str, vip: str, port: int, servers: tuple[str, ...]) -> tuple[File, ...]:
+def _files(kind: str, image: str, vip: str, port: int, servers: tuple[str, ...], starts_clean: bool) -> tuple[File, ...]:
     """Rendered once for all workers, of which there may be thousands: they differ only in their own address."""
     if kind == LVSCARE:
-        return lvscare_files(image=image, vip=vip, port=port, api_servers=servers, node_ip=ANY_NODE)
+        return lvscare_files(image=image, vip=vip, port=port, api_servers=servers, node_ip=ANY_NODE, starts_clean=starts_clean)
     return haproxy_files(image=image, port=port, api_servers=servers)

@@ -37,6 +37,23 @@ spec:
       name: lib-modules
       readOnly: true
   hostNetwork: true
+  initContainers:
+  - args:
+    - care
+    - --vs
+    - 10.103.97.2:6443
+    - --clean
+    command:
+    - /usr/bin/lvscare
+    image: ghcr.io/labring/lvscare:v4.3.7
+    imagePullPolicy: IfNotPresent
+    name: remove-former-servers
+    securityContext:
+      privileged: true
+    volumeMounts:
+    - mountPath: /lib/modules
+      name: lib-modules
+      readOnly: true
   priorityClassName: system-node-critical
   volumes:
   - hostPath:

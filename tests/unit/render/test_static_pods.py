@@ -13,8 +13,10 @@ GOLDEN = Path(__file__).resolve().parents[2] / "golden" / "staticpod"
 MASTERS = ("10.0.0.11:6443", "10.0.0.12:6443", "10.0.0.13:6443")
 
 
-def lvscare(masters=MASTERS):
-    return lvscare_files(image="ghcr.io/labring/lvscare:v4.3.7", vip="10.103.97.2", port=6443, api_servers=masters, node_ip="10.0.0.21")
+def lvscare(masters=MASTERS, **more):
+    return lvscare_files(
+        image="ghcr.io/labring/lvscare:v4.3.7", vip="10.103.97.2", port=6443, api_servers=masters, node_ip="10.0.0.21", **more
+    )
 
 
 def haproxy(masters=MASTERS):
@@ -76,3 +78,14 @@ def test_a_new_list_of_masters_changes_the_pod_too():
     mounts = yaml.safe_load(pod.content)["spec"]
     assert mounts["volumes"][0]["hostPath"] == {"path": config.path, "type": "File"}
     assert mounts["containers"][0]["command"][-1] == mounts["containers"][0]["volumeMounts"][0]["mountPath"]
+
+
+def test_lvscare_deletes_the_virtual_server_before_it_starts():
+    """It would keep the servers that have left its arguments."""
+    (first,) = yaml.safe_load(lvscare()[0].content)["spec"]["initContainers"]
+    assert first["args"] == ["care", "--vs", "10.103.97.2:6443", "--clean"]
+
+
+def test_the_pod_of_the_first_releases_is_still_known():
+    (file,) = lvscare(starts_clean=False)
+    assert hashlib.sha256(file.content).hexdigest() == "8e67c420ec5303f2c1955f58e64f83c308dffa23bad9648c60fd857593e9fe01"

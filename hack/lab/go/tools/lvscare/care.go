@@ -33,13 +33,28 @@ func care(ctx context.Context, wanted settings) error {
 	if err := loadModules(); err != nil {
 		log.Print(err)
 	}
+	exists := ipvsadm("-L", "-n", "-t", wanted.virtual) == nil
+	if wanted.clean {
+		if !exists {
+			return nil
+		}
+		return ipvsadm("-D", "-t", wanted.virtual)
+	}
 	if err := addRoute(wanted.virtual); err != nil {
 		return err
 	}
-	if err := addService(wanted); err != nil {
-		return err
+	// Like the real lvscare, it keeps the real servers of an earlier run, also those that are not among its arguments.
+	if !exists {
+		if err := ipvsadm("-A", "-t", wanted.virtual, "-s", wanted.scheduler); err != nil {
+			return err
+		}
 	}
 	state := map[string]health{}
+	for _, server := range wanted.real {
+		if exists && ipvsadm("-e", "-t", wanted.virtual, "-r", server, "-m", "-w", "1") == nil {
+			state[server] = weighted
+		}
+	}
 	for {
 		round(ctx, wanted, state)
 		if wanted.runOnce {
@@ -47,7 +62,7 @@ func care(ctx context.Context, wanted settings) error {
 		}
 		select {
 		case <-ctx.Done():
-			return ipvsadm("-D", "-t", wanted.virtual)
+			return nil // the real lvscare leaves the virtual server behind too
 		case <-time.After(wanted.interval):
 		}
 	}
@@ -112,17 +127,6 @@ func check(ctx context.Context, wanted settings, server string) error {
 		return errors.New(response.Status)
 	}
 	return nil
-}
-
-// addService creates the virtual server. It removes real servers of an earlier run.
-func addService(wanted settings) error {
-	if err := ipvsadm("-A", "-t", wanted.virtual, "-s", wanted.scheduler); err == nil {
-		return nil
-	}
-	if err := ipvsadm("-D", "-t", wanted.virtual); err != nil {
-		return err
-	}
-	return ipvsadm("-A", "-t", wanted.virtual, "-s", wanted.scheduler)
 }
 
 // addRoute routes connections to the VIP through the host's own address, where IPVS handles them.

@@ -26,6 +26,7 @@ type settings struct {
 	interval     time.Duration
 	timeout      time.Duration
 	runOnce      bool
+	clean        bool
 }
 
 type servers []string
@@ -68,18 +69,17 @@ func parse(args []string) (settings, error) {
 	flags.IntVar(&interval, "interval", 5, "seconds")
 	flags.IntVar(&timeout, "timeout", 10, "seconds")
 	flags.BoolVar(&wanted.runOnce, "run-once", false, "")
+	flags.BoolVar(&wanted.clean, "clean", false, "delete the virtual server and exit")
 	for _, name := range []string{"logger", "health-req-method", "health-req-body", "health-status", "iface", "masqueradebit", "ip"} {
 		flags.StringVar(&ignoredText, name, "", "accepted, without effect")
 	}
-	for _, name := range []string{"health-insecure-skip-verify", "clean"} {
-		flags.BoolVar(&ignoredFlag, name, false, "accepted, without effect")
-	}
+	flags.BoolVar(&ignoredFlag, "health-insecure-skip-verify", false, "accepted, without effect")
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err
 	}
 	wanted.interval = time.Duration(interval) * time.Second
 	wanted.timeout = time.Duration(timeout) * time.Second
-	if wanted.virtual == "" || len(wanted.real) == 0 {
+	if wanted.virtual == "" || (len(wanted.real) == 0 && !wanted.clean) {
 		return settings{}, fmt.Errorf("--vs and at least one --rs are needed")
 	}
 	if wanted.mode != "route" {
