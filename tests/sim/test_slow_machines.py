@@ -70,9 +70,14 @@ def joined_when_hello_ran(before, hosts, slow):
     return found
 
 
-@pytest.mark.parametrize("hosts", [("m1", "w1", "w2"), ("m1", "m2", "m3"), ("m1", "w1", "m2")])
-def test_applications_do_not_wait_for_a_slow_machine(hosts):
-    assert joined_when_hello_ran((), hosts, slow=hosts[-1:]) == set(hosts[:-1])
+def test_applications_do_not_wait_for_a_slow_worker():
+    assert joined_when_hello_ran((), ("m1", "w1", "w2"), slow=("w2",)) == {"m1", "w1"}
+
+
+@pytest.mark.parametrize("hosts", [("m1", "m2", "m3"), ("m1", "w1", "m2")])
+def test_applications_wait_for_a_slow_control_plane_host(hosts):
+    """Some count the control-plane Nodes once, as kube-ovn does."""
+    assert joined_when_hello_ran((), hosts, slow=hosts[-1:]) == set(hosts)
 
 
 def test_applications_wait_for_half_of_the_workers():

@@ -9,19 +9,22 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import replace
+from itertools import takewhile
 
-from sealcluster.api.conditions import ConditionType
+from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.api.images import ConfigStrategy
 from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import JobFailed
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.ops import Guest, Job
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import CLAIMED, JOINED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.variables import expand
+from sealcluster.rules.applications import installs_tool, sealos_call
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd_restore import before_restore
@@ -32,6 +35,7 @@ from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
 
 RUN = ActionType("run", "run the commands of {subject}")
+INSTALL = ActionType("install", "install {subject}")
 
 KUBE_PROXY, KUBE_PROXY_PORT = "kube-proxy to start", 10256
 """What the pod network waits for, and the port of kube-proxy's health check."""
@@ -65,20 +69,45 @@ class ApplicationImages(Phase):
                     done += 1
                 else:
                     actions.append(Action(self.name, RUN, host.name, "they have not run here", subject=image.name, job=_job(image)))
+        problems = []
         previous = ""
         for image in (i for i in view.any_images if i.type == "application"):
             total += 1
             if self._succeeded(view, image):
                 done += 1
                 continue
-            waiting_for = previous or self._out_of_sight(view, image) or self._waiting_for(view, image)
-            runner = self._runner(view, image)
-            on = runner.name if runner else ""
-            watch = (on,) if waiting_for == KUBE_PROXY else ()
-            why = "they have not succeeded yet"
-            actions.append(Action(self.name, RUN, on, why, waiting_for, subject=image.name, watch=watch, job=_job(image)))
+            if refusal := self._refusal(view, image):
+                problems.append(refusal)
+            else:
+                actions.append(self._action(view, image, previous))
             previous = f"image {image.name}, which comes first"
-        return PhasePlan(tuple(actions), done=done, total=total)
+        return PhasePlan(tuple(actions), tuple(problems), done=done, total=total)
+
+    def _action(self, view: ClusterView, image: ImageInfo, previous: str) -> Action:
+        """The commands of an application, or before them a tool that their host lacks."""
+        waiting_for = previous or self._out_of_sight(view, image) or self._waiting_for(view, image)
+        runner = self._runner(view, image)
+        on = runner.name if runner else ""
+        if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):
+            return Action(self.name, INSTALL, on, f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
+        watch = (on,) if waiting_for == KUBE_PROXY else ()
+        why = "they have not succeeded yet"
+        return Action(self.name, RUN, on, why, waiting_for, subject=image.name, watch=watch, job=_job(image))
+
+    def _refusal(self, view: ClusterView, image: ImageInfo) -> Problem | None:
+        """Commands that need the program `sealos` would fail halfway, or skip their work without a word."""
+        configs = (config for config in view.spec.configs if config.match in (None, image.name))
+        replaced = {str(config.path) for config in configs if config.strategy is ConfigStrategy.OVERRIDE}
+        files = {path.removesuffix(".tmpl"): text for path, text in (*image.small_files.items(), *image.templates.items())}
+        call = sealos_call(_texts(view, image), {path: text for path, text in files.items() if path not in replaced})
+        if not call:
+            return None
+        return Problem(
+            Reason.UNSUPPORTED_IMAGE,
+            f"image {image.name} cannot run: {call}, and the hosts have no program sealos",
+            phase=self.name,
+            remedy="replace the script in spec.configs, or the commands in the image's args; `sealcluster exec` runs a command on all hosts",
+        )
 
     @staticmethod
     def _succeeded(view: ClusterView, image: ImageInfo) -> bool:
@@ -143,22 +172,31 @@ class ApplicationImages(Phase):
                 host.name, Job(step, self._host_digest(view, host, image), op, timeout=TIMEOUT), reason="GuestFailed"
             )
             return
+        if action.type is INSTALL:
+            await context.executor.run(host.name, await self._prepared(context, view, host, image), reason=Reason.GUEST_FAILED)
+            return
         identity = application_digest(view, image)
         if not host.done(step, identity) or before_restore(host, step):
-            env = application_env(view, host, image)
-            files = application_files(view, host, image)
-            parts = tuple(p.digest for p in image.parts)
-            missing = frozenset() if host.running(step, identity) else await context.executor.missing(host.name, parts)
-            await context.executor.send(host.name, [p for p in parts if p in missing], context.progress)
-            workdir = paths.application(view.name, image.name)
-            op = Guest(workdir, commands(view, image, env), env, parts, files)
+            job = await self._prepared(context, view, host, image)
             await self._record(context, image, GuestRecord(identity, STARTED, host.name, context.clock.now()))
             try:
-                await context.executor.run(host.name, Job(step, identity, op, timeout=TIMEOUT), reason="GuestFailed")
+                await context.executor.run(host.name, job, reason=Reason.GUEST_FAILED)
             except JobFailed as error:
                 await self._record(context, image, GuestRecord(identity, error.exit_code or 1, host.name, context.clock.now()))
                 raise
         await self._record(context, image, GuestRecord(identity, 0, host.name, context.clock.now()))
+
+    @staticmethod
+    async def _prepared(context: Context, view: ClusterView, host: HostView, image: ImageInfo) -> Job:
+        """Send an application's parts to the host, and return the job that runs its commands."""
+        step, identity = _job(image), application_digest(view, image)
+        env = application_env(view, host, image)
+        files = application_files(view, host, image)
+        parts = tuple(p.digest for p in image.parts)
+        missing = frozenset() if host.running(step, identity) else await context.executor.missing(host.name, parts)
+        await context.executor.send(host.name, [p for p in parts if p in missing], context.progress)
+        op = Guest(paths.application(view.name, image.name), commands(view, image, env), env, parts, files)
+        return Job(step, identity, op, timeout=TIMEOUT)
 
     @staticmethod
     async def _record(context: Context, image: ImageInfo, record: GuestRecord) -> None:
@@ -199,6 +237,17 @@ def _digests(view: ClusterView, image: ImageInfo) -> set[str]:
     return {application_digest(view, replace(image, digest=known)) for known in (image.digest, *recorded)}
 
 
+def _missing_tool(view: ClusterView, host: HostView, application: ImageInfo) -> ImageInfo | None:
+    """An image before the application that installs a tool, and has done so on another host only."""
+    if running_job(host, _job(application)):
+        return None
+    for image in takewhile(lambda image: image.name != application.name, view.desired_images(host)):
+        is_tool = image.type == "application" and installs_tool(image, _texts(view, image))
+        if is_tool and not host.done(_job(image), application_digest(view, image)):
+            return image
+    return None
+
+
 def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
     """True for the pod network, and for what comes before it in the list, such as Helm."""
     return any(map(view.is_pod_network, view.any_images[view.any_images.index(image) :]))
@@ -223,16 +272,19 @@ def _joining(view: ClusterView) -> list[HostView]:
 
 def _needed(view: ClusterView, joining: list[HostView]) -> list[HostView]:
     """The joining hosts that applications wait for: all, until half of the new workers have joined; then only workers that have their downloads.
+    They always wait for control-plane hosts: some count their Nodes once, as kube-ovn does.
 
-    Without workers, all hosts count as such. New are those that had not joined when the joining ones were claimed: an application that
+    New are those that had not joined when the joining ones were claimed: an application that
     comes with new hosts may be meant for them.
     """
     claimed = min((_seconds_since(view, h, CLAIMED) for h in joining), default=math.inf)
     if claimed == math.inf:
         return joining
-    faster = sum(_seconds_since(view, h, JOINED) <= claimed for h in view.workers or view.desired)
-    slower = [h for h in joining if not (h.is_control_plane and view.workers)]
-    return [h for h in slower if pulled_or_failed(view, h)] if faster >= max(1, len(slower)) else joining
+    faster = sum(_seconds_since(view, h, JOINED) <= claimed for h in view.workers)
+    slower = [h for h in joining if not h.is_control_plane]
+    if faster < max(1, len(slower)):
+        return joining
+    return [h for h in joining if h.is_control_plane or pulled_or_failed(view, h)]
 
 
 def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:

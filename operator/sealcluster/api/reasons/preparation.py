@@ -199,7 +199,7 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.UNSUPPORTED_IMAGE: for_cluster(
         C.IMAGE_AVAILABLE,
         TERMINAL,
-        "An image is not a sealos cluster image with containerd, or the number of images with a root file system is not exactly one.",
+        "An image is no sealos cluster image with containerd or calls the program sealos, or not exactly one image has a root file system.",
         "Use a supported image. The message says what is unsupported.",
     ),
     Reason.IMAGE_NOT_FOUND: for_cluster(
