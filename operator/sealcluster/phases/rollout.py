@@ -271,7 +271,9 @@ class Rollout(Phase):
         recorded = _recorded(view, view.state).made_from
         if view.leader is None or all(recorded.get(path) == view.state.made_from.get(path) for path in KUBE_PROXY):
             return
-        command = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system rollout restart daemonset kube-proxy"
+        kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
+        absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
+        command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
         job = Job(RESTART_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason="KubeadmUpgradeFailed")
 

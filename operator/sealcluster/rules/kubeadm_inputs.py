@@ -93,7 +93,8 @@ def certificate_policy(view: ClusterView) -> CertificatePolicy:
     """Values that all leaf certificates share."""
     spec = view.spec
     return CertificatePolicy(
-        version=view.version,
+        # Not the spec's version: the group of administrators from v1.29 on has no rights until kubeadm of that version has bound it.
+        version=view.running_version,
         service_subnet=str(spec.network.service_subnet),
         dns_domain=str(spec.network.dns_domain),
         validity_seconds=int(duration(spec.certificates.validity).total_seconds()),

@@ -1,6 +1,7 @@
 """kubeadm upgrade, changed settings, and the images' scripts on hosts that are part of a cluster."""
 
 import os
+import socket
 
 import pytest
 
@@ -183,3 +184,57 @@ async def test_kubeadm_never_runs_without_the_users_patches(m1, calls, op):
     m1.file(op.patches).mkdir()
     await done(m1, op)
     assert calls()[0].endswith(f" --patches={m1.file(op.patches)}")
+
+
+async def test_a_kubelet_of_127_loses_the_flag_of_the_container_runtime_and_keeps_its_endpoint(m1, calls):
+    flags = m1.file("/var/lib/kubelet/kubeadm-flags.env")
+    flags.parent.mkdir(parents=True, exist_ok=True)
+    flags.write_text('KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=unix:///s --container-runtime=remote"\n')
+    await done(m1, KubeadmUpgrade(ROOT, "v1.27.16", "w1"))
+    assert flags.read_text() == 'KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=unix:///s"\n'
+
+
+@pytest.mark.parametrize("config", [b"skipPhases:\n- addon/kube-proxy\n", b"skipPhases:\n- addon\n", b"proxy:\n  disabled: true\n"])
+async def test_new_settings_do_not_install_a_kube_proxy_that_was_skipped(m1, calls, config):
+    await done(m1, KubeadmConfigure(ROOT, "m1", config))
+    found = [line.partition("kubeadm ")[2].partition(" --")[0] for line in calls() if "kubeadm " in line]
+    assert found == ["init phase upload-config all", "upgrade node"]
+
+
+def control_plane(m1, version):
+    """Makes the host a control-plane host whose kubeadm tells its version and its images."""
+    m1.file("/etc/kubernetes/manifests").mkdir(parents=True, exist_ok=True)
+    m1.file("/etc/kubernetes/manifests/kube-apiserver.yaml").touch()
+    images = f"registry.k8s.io/kube-apiserver:{version} registry.k8s.io/coredns/coredns:v1.12.1 registry.k8s.io/pause:3.10"
+    answers = f'#!/bin/sh\ncase "$1" in version) echo {version}; exit ;; config) echo {images}; exit ;; esac\n'
+    tool = m1.file(f"{ROOT}/bin/kubeadm")
+    tool.write_text(tool.read_text().replace("#!/bin/sh\n", answers))
+
+
+@pytest.mark.parametrize(("version", "skips"), [("v1.31.4", False), ("v1.32.3", True)])
+async def test_an_upgrade_does_not_install_an_addon_that_the_cluster_lacks(m1, calls, version, skips):
+    control_plane(m1, version)
+    m1.file("/etc/kubernetes/admin.conf").touch()
+    m1.box.tool("kubectl", '#!/bin/sh\ncase "$*" in *coredns*) echo deployment.apps/coredns ;; esac\n')
+    await done(m1, KubeadmUpgrade(ROOT, version, "m1", "control-plane", first=True))
+    (line,) = calls()
+    assert ("--skip-phases=addon/kube-proxy" in line.split()) is skips
+
+
+async def test_kubeadm_finds_images_that_an_image_service_has_renamed(m1, calls, monkeypatch):
+    control_plane(m1, "v1.32.3")
+    m1.file("/run/containerd").mkdir(parents=True, exist_ok=True)
+    monkeypatch.chdir(m1.file("/run/containerd"))  # the whole path is too long for a socket
+    with socket.socket(socket.AF_UNIX) as runtime:
+        runtime.bind("containerd.sock")
+    stored = "hub:5000/kube-apiserver:v1.31.4 hub:5000/kube-apiserver:v1.32.3 hub:5000/coredns/coredns:v1.12.1 registry.k8s.io/pause:3.10"
+    m1.box.tool("ctr", f'#!/bin/sh\nshift 3\nif [ "$1" = ls ]; then printf "%s\\n" {stored}; else echo "$*" >>{m1.file("/calls")}; fi\n')
+    await done(m1, KubeadmUpgrade(ROOT, "v1.32.3", "m1", "control-plane", first=True))
+    found = calls()
+    assert "kubeadm upgrade apply" in found.pop(2)
+    assert found == [
+        "tag hub:5000/kube-apiserver:v1.32.3 registry.k8s.io/kube-apiserver:v1.32.3",
+        "tag hub:5000/coredns/coredns:v1.12.1 registry.k8s.io/coredns/coredns:v1.12.1",
+        "rm registry.k8s.io/kube-apiserver:v1.32.3",
+        "rm registry.k8s.io/coredns/coredns:v1.12.1",
+    ]

@@ -393,6 +393,10 @@ def _check_versions(run: Execution, kube: ModelKube, version: str) -> None:
     if after < before or after[1] > before[1] + 1:
         run.world.violate(f"{run.machine.name}: kubeadm upgrade from {kube.version} to {version}")
         raise Failed(1, f"[upgrade/version] FATAL: cannot upgrade from {kube.version} to {version}")
+    oldest = min((version_numbers(node.version)[1] for node in kube.nodes.values() if node.version), default=after[1])
+    if after[1] - oldest > (3 if after[1] >= 29 else 1):
+        run.world.violate(f"{run.machine.name}: kubeadm upgrade to {version} with kubelets of v1.{oldest}")
+        raise Failed(1, "[upgrade/version] FATAL: there are kubelets in this cluster that are too old")
 
 
 @simulates(KubeadmReset, seconds=(1.0, 8.0))

@@ -1,5 +1,5 @@
 # Runs `kubeadm upgrade`, and keeps what a return to the version before needs.
-# Uses: store images kubeadm
+# Uses: store images kubeadm upgrade
 # Inputs: root version node role first parts patches images
 
 # Keeps the static pods of the version before, and the etcdutl of its etcd. The copies are those that kubeadm wrote last, and an upgrade changes
@@ -33,17 +33,21 @@ fi
 
 : >in/began
 if [ -n "$first" ]; then
-	kubeadm_upgrade apply "$version" --yes || exit
+	upgrade_offline apply "$version" --yes || exit
 else
-	kubeadm_upgrade node || exit
+	upgrade_offline node || exit
 fi
 
-# From v1.35 on, kubelet does not start with this flag. Only the kubeadm of v1.35 removes it, and workers may skip that version.
-flags=$R/var/lib/kubelet/kubeadm-flags.env
-minor=${version#v*.}
-if [ "${minor%%.*}" -ge 35 ] && grep -q -e --pod-infra-container-image= "$flags" 2>/dev/null; then
-	sed -i 's/ *--pod-infra-container-image=[^ "]*//' "$flags" && sync "$flags" || fail "upgrading: writing $flags failed"
-fi
+# drop_flag <minor> <flag>: kubelet does not start with this flag from that minor version on. Only one version of kubeadm removes it, and the host
+# may have skipped that one.
+drop_flag() {
+	flags=$R/var/lib/kubelet/kubeadm-flags.env
+	minor=${version#v*.}
+	[ "${minor%%.*}" -ge "$1" ] && grep -q -e "$2=" "$flags" 2>/dev/null || return 0
+	sed -i "s/ *$2=[^ \"]*//" "$flags" && sync "$flags" || fail "upgrading: writing $flags failed"
+}
+drop_flag 27 --container-runtime
+drop_flag 35 --pod-infra-container-image
 
 if [ "$role" = control-plane ]; then
 	rm -rf "$S/manifests/healthy" && keep_manifests || fail "upgrading: copying the static pod manifests failed"

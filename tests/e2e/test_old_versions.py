@@ -1,0 +1,53 @@
+"""The versions that users of sealos run, with an image as harsh as theirs and without internet."""
+
+import ipaddress
+
+import pytest
+
+from sealab import conda
+
+pytestmark = [
+    pytest.mark.lab,
+    pytest.mark.timeout(3600),
+    pytest.mark.skipif(not conda.available(), reason="these versions come from conda-forge, which needs micromamba"),
+]
+
+
+def versions(cluster):
+    """Versions of all kubelets and API servers."""
+    kubelets = {node["status"]["nodeInfo"]["kubeletVersion"] for node in cluster.get("nodes")["items"]}
+    pods = cluster.pods("component=kube-apiserver", "kube-system")
+    return kubelets | {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
+
+
+def drop_outbound_packets(machine):
+    """As behind a firewall that drops packets: gateway and resolver are an address at which nobody ever answers."""
+    nobody = ipaddress.ip_network(f"{machine.address}/24", strict=False)[250]
+    machine.exec(f"ip neigh replace {nobody} lladdr 02:00:00:00:00:fa dev eth0 nud permanent && ip route replace default via {nobody}")
+    machine.exec(f"echo nameserver {nobody} >/etc/resolv.conf")
+
+
+@pytest.mark.parametrize("version", ["v1.23.6", "v1.25.3"])
+def test_a_cluster_of_an_old_version_is_created(managed, version):
+    images = (f"rough:{version}", "lab-cni:v1")
+    here = managed(2, images=images)
+    here.apply(here.site.document(["m1"], ["m2"], images=images))
+    here.ready(seconds=1200)
+    assert versions(here.cluster()) == {version}
+    assert here.cluster().ready_nodes() == {"m1", "m2"}
+
+
+def test_an_upgrade_over_three_minors_needs_no_internet(managed):
+    way = ("v1.29.4", "v1.30.3", "v1.31.4", "v1.32.3")
+    here = managed(2, images=(*(f"rough:{version}" for version in way), "lab-cni:v1"))
+    machines = here.site.lab.machines
+    for machine in machines.values():
+        drop_outbound_packets(machine)
+    for version in (way[0], way[-1]):
+        here.apply(here.site.document(["m1"], ["m2"], images=(f"rough:{version}", "lab-cni:v1")))
+        here.ready(seconds=2400)
+        assert versions(here.cluster()) == {version}
+    pulls = machines["m1"].exec("journalctl -u containerd -o cat | grep PullImage").stdout.decode()
+    assert "sealos.hub:5000/kube-apiserver:v1.32.3" in pulls
+    assert "registry.k8s.io" not in pulls
+    assert "registry.k8s.io" not in machines["m1"].exec("ctr -n k8s.io images ls -q").stdout.decode()
