@@ -22,6 +22,7 @@ from sealcluster.core.ports import (
     BackupTarget,
     Credentials,
     Database,
+    DrainPods,
     Endpoint,
     FactsQuery,
     Fence,
@@ -263,8 +264,10 @@ class _CountedWorkload:
     async def set_unschedulable(self, name: str, value: bool) -> None:
         await self._effects.change(f"workload: cordon {name} {value}", lambda: self._inner.set_unschedulable(name, value))
 
-    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[int, str]:
-        return await self._effects.change(f"workload: evict {node}", lambda: self._inner.evict_pods(node, force=force, empty_dir=empty_dir))
+    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
+        return await self._effects.change(
+            f"workload: evict {node}", lambda: self._inner.evict_pods(node, force=force, empty_dir=empty_dir, pods=pods)
+        )
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         return await self._effects.read(lambda: self._inner.drain_blockers(node, force=force, empty_dir=empty_dir))

@@ -754,6 +754,13 @@ spec:
                         maxLength: 63
                         pattern: ^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$
                         type: string
+                      addressingStyle:
+                        description: 'Path: ENDPOINT/BUCKET. VirtualHost: BUCKET.ENDPOINT, which Alibaba''s OSS and Tencent''s
+                          COS demand. Default: Path.'
+                        enum:
+                        - Path
+                        - VirtualHost
+                        type: string
                       prefix:
                         default: ''
                         description: 'Folder in the bucket. Several clusters may share it: each one has a folder of its own

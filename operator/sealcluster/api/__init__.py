@@ -26,7 +26,7 @@ from sealcluster.api.cluster import (
     SealCluster,
 )
 from sealcluster.api.conditions import ConditionType, Reason
-from sealcluster.api.etcd import Backup, Etcd, Snapshots
+from sealcluster.api.etcd import AddressingStyle, Backup, Etcd, Snapshots
 from sealcluster.api.field_errors import FieldError, InvalidSealCluster
 from sealcluster.api.hosts import Host, Role, Taint, TaintEffect
 from sealcluster.api.images import ClusterImage, ConfigFile, ConfigSource, ConfigStrategy
@@ -87,6 +87,7 @@ __all__ = [
     "ROTATE_ENCRYPTION_KEY_ANNOTATION",
     "SNAPSHOT_ANNOTATION",
     "VERSION",
+    "AddressingStyle",
     "ApiModel",
     "Approval",
     "Backup",

@@ -1,5 +1,6 @@
 """Settings of etcd: its snapshots, and backups of the cluster in an S3 store."""
 
+from enum import StrEnum
 from typing import Annotated
 
 from pydantic import Field, Strict, StringConstraints
@@ -30,6 +31,13 @@ class Snapshots(ApiModel):
     """Number of snapshots that each control-plane host keeps."""
 
 
+class AddressingStyle(StrEnum):
+    """Where the URLs of an S3 store name the bucket."""
+
+    PATH = "Path"
+    VIRTUAL_HOST = "VirtualHost"
+
+
 class Backup(ApiModel):
     """Backups in an S3 store. Each one holds a snapshot of etcd and all records of the cluster, encrypted for your own keys."""
 
@@ -38,6 +46,9 @@ class Backup(ApiModel):
 
     bucket: BucketName
     """Name of the bucket. It must exist."""
+
+    addressing_style: AddressingStyle | None = None
+    """Path: ENDPOINT/BUCKET. VirtualHost: BUCKET.ENDPOINT, which Alibaba's OSS and Tencent's COS demand. Default: Path."""
 
     prefix: Annotated[str, StringConstraints(pattern=r"^([-._a-zA-Z0-9]+(/[-._a-zA-Z0-9]+)*)?$", max_length=256)] = ""
     """Folder in the bucket. Several clusters may share it: each one has a folder of its own inside."""

@@ -35,6 +35,7 @@ REQUEST = timedelta(seconds=45)
 CONNECT = timedelta(seconds=10)
 DOWNLOAD = timedelta(hours=12)
 _UNTRUSTED = "the certificate of the server is not trusted"
+_WANTS_VIRTUAL_HOST = re.compile(r"SecondLevelDomainForbidden|PathStyleDomainForbidden|VirtualHostDomainRequired")
 
 
 class S3Backups:
@@ -92,7 +93,12 @@ class S3Backups:
         return S3Store(
             target.bucket,
             prefix=target.folder,
-            config={"endpoint": target.endpoint, "region": target.region, "virtual_hosted_style_request": False},
+            config={
+                "endpoint": target.server,
+                "region": target.region,
+                "virtual_hosted_style_request": target.virtual_host,
+                "disable_bulk_delete": True,  # Google's and Alibaba's stores lack it, and there are few backups to delete
+            },
             client_options=client,
             retry_config={"max_retries": 1, "retry_timeout": REQUEST},
             credential_provider=lambda: login,
@@ -140,7 +146,7 @@ async def _check_endpoint(target: BackupTarget) -> None:
 
     The library follows redirects and resolves names again. With TLS, neither leads to a server that has no certificate for that name.
     """
-    host = urlsplit(target.endpoint).hostname or ""
+    host = urlsplit(target.server).hostname or ""
     if not target.endpoint.startswith("https://"):
         raise TerminalError(
             f"connecting to {target.endpoint}: it does not use TLS",
@@ -171,6 +177,8 @@ def _explained(doing: str, trust: str = "name its certificate authority in spec.
             raise
         cause = _cause(error)
         remedy = trust if cause == _UNTRUSTED else "check the store, and the endpoint and credentials for it"
+        if _WANTS_VIRTUAL_HOST.search(cause):
+            remedy = "set spec.etcd.backup.addressingStyle: VirtualHost"
         raise TransientError(f"{doing}: {cause}", reason="BackupFailed", remedy=remedy) from error
 
 

@@ -309,6 +309,16 @@ class Certs(Protocol):
         ...
 
 
+@dataclass
+class DrainPods:
+    """The pods that a drain began with. Its first round notes them, and later rounds leave all others alone, as kubectl does.
+
+    A pod that tolerates the cordon, such as Calico's operator, may be replaced on the same Node. Evicting each replacement would never end.
+    """
+
+    uids: frozenset[str] | None = None
+
+
 class Workload(Protocol):
     """The API of the new cluster, through any control-plane host that answers."""
 
@@ -328,10 +338,11 @@ class Workload(Protocol):
         """Cordon or uncordon the Node."""
         ...
 
-    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[int, str]:
+    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Try once to evict all pods. Returns the number of remaining pods, and why the first of them is blocked ("" if none is).
 
         `force`: also pods that no controller recreates. `empty_dir`: also pods that lose an emptyDir volume.
+        `pods`: the same object in every round of one drain.
         """
         ...
 
@@ -475,6 +486,13 @@ class BackupTarget:
     """Public keys of age for which backups are encrypted."""
     ca: str = ""
     """Certificate authorities (PEM) to trust in addition to the system's."""
+    virtual_host: bool = False
+    """True if the bucket is named in the host instead of the path."""
+
+    @property
+    def server(self) -> str:
+        """URL to connect to."""
+        return self.endpoint.replace("://", f"://{self.bucket}.", 1) if self.virtual_host else self.endpoint
 
     @property
     def url(self) -> str:

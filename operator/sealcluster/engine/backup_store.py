@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.api import Backup
+from sealcluster.api.etcd import AddressingStyle
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Backups, BackupTarget
@@ -49,6 +50,7 @@ class BackupStore:
             secret_key=(await self._secrets.text("Secret", secret, "AWS_SECRET_ACCESS_KEY")).strip(),
             recipients=tuple(map(str, backup.recipients)),
             ca=await self._secrets.text("Secret", str(ca.name), str(ca.key)) if ca is not None else "",
+            virtual_host=backup.addressing_style is AddressingStyle.VIRTUAL_HOST,
         )
 
     async def observe(self, desired: Desired, cluster_id: str) -> None:

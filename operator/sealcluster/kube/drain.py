@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping
 from typing import Any
 
+from sealcluster.core.ports import DrainPods
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Unavailable
 from sealcluster.kube.resources import PODS
@@ -36,13 +37,17 @@ def eviction_blocker(pod: Mapping[str, Any], *, force: bool, empty_dir: bool) ->
 
 
 async def evict_round(
-    client: KubeClient, node: str, *, force: bool = False, empty_dir: bool = True, dry_run: bool = False
+    client: KubeClient, node: str, *, force: bool = False, empty_dir: bool = True, dry_run: bool = False, pods: DrainPods | None = None
 ) -> tuple[int, tuple[str, ...]]:
     """Evict every pod that must leave. Returns the number of remaining pods, terminating ones included, and why some are blocked.
 
     With `dry_run`, all pods stay.
     """
-    pods = [pod async for pod in client.pages(PODS, fields=f"spec.nodeName={node}") if needs_eviction(pod)]
+    found = [pod async for pod in client.pages(PODS, fields=f"spec.nodeName={node}") if needs_eviction(pod)]
+    if pods is not None:
+        if pods.uids is None:
+            pods.uids = frozenset(pod["metadata"]["uid"] for pod in found)
+        found = [pod for pod in found if pod["metadata"]["uid"] in pods.uids]
     limit = asyncio.Semaphore(MAX_CONCURRENT)
 
     async def one(pod: Mapping[str, Any]) -> tuple[bool, str]:
@@ -60,5 +65,5 @@ async def evict_round(
                     raise
                 return True, f"pod {metadata['namespace']}/{metadata['name']}: {'; '.join(error.causes) or error.message}"
 
-    outcomes = await asyncio.gather(*(one(pod) for pod in pods))
+    outcomes = await asyncio.gather(*(one(pod) for pod in found))
     return sum(remains for remains, _ in outcomes), tuple(reason for _, reason in outcomes if reason)

@@ -56,6 +56,7 @@ class Transport:
         session = configuration.client_session_kwargs or {}
         # Otherwise the library reads the environment and ~/.netrc for each request, in a thread.
         configuration.client_session_kwargs = {**session, "middlewares": (_refuse_redirects,), "trust_env": False}
+        configuration.disable_strict_ssl_verification = True  # as kubectl: Python 3.13 refuses authorities without keyUsage
         self._rest: Any = RESTClientObject(configuration)
         self._free_connections = asyncio.Semaphore(configuration.connection_pool_maxsize)
         self._closed = False

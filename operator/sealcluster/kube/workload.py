@@ -16,7 +16,7 @@ from typing import TypeVar
 
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
-from sealcluster.core.ports import PKI, Clock, Endpoint
+from sealcluster.core.ports import PKI, Clock, DrainPods, Endpoint
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.drain import evict_round
@@ -117,9 +117,9 @@ class KubeWorkload:
 
         await self._call(change)
 
-    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[int, str]:
+    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """One round of eviction. Returns the number of remaining pods and why the first one is blocked (empty if it is not)."""
-        left, blocked = await self._call(lambda client: evict_round(client, node, force=force, empty_dir=empty_dir))
+        left, blocked = await self._call(lambda client: evict_round(client, node, force=force, empty_dir=empty_dir, pods=pods))
         return left, next(iter(blocked), "")
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:

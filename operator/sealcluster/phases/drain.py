@@ -5,6 +5,7 @@ from __future__ import annotations
 from sealcluster.api import duration
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.plan import Action
+from sealcluster.core.ports import DrainPods
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context
 
@@ -21,8 +22,11 @@ async def drain(context: Context, view: ClusterView, host: HostView, action: Act
     node = view.node(host)
     waited = 0.0  # counted, not compared with a clock: that may jump
     rules = view.spec.rollout.drain
+    pods = DrainPods()
     while True:
-        left, blocked = await context.executor.workload.evict_pods(host.name, force=rules.force, empty_dir=rules.delete_empty_dir_data)
+        left, blocked = await context.executor.workload.evict_pods(
+            host.name, force=rules.force, empty_dir=rules.delete_empty_dir_data, pods=pods
+        )
         if left == 0 or (not blocked and node is not None and not node.ready):
             return  # without its kubelet nobody reports that the pods have ended; what follows ends them
         if waited >= DRAIN_ROUND:

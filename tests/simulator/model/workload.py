@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, NodeFacts, ServingRequest
-from sealcluster.core.ports import PKI, Endpoint
+from sealcluster.core.ports import PKI, DrainPods, Endpoint
 from sealcluster.core.view import ARCH_LABEL
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.world import ModelWorld
@@ -97,7 +97,7 @@ class ModelWorkload:
         if node.unschedulable != value:
             node.unschedulable = node.cordoned = value
 
-    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[int, str]:
+    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Evict half of the node's pods. Returns the number of remaining pods, and why an eviction is blocked."""
         kube = await self._kube(f"evicting pods of {node}")
         found = self._node(kube, node)

@@ -18,7 +18,7 @@ from sealcluster.images.errors import (
     RegistryUntrusted,
 )
 from sealcluster.images.registry.credentials import Challenge
-from sealcluster.images.registry.transport import Login, Transport, _TranslateErrors
+from sealcluster.images.registry.transport import Login, Transport, _tls, _TranslateErrors
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.builders import rootfs
@@ -202,3 +202,12 @@ async def test_tls_wants_a_ca_that_we_know(settings: ImageSettings, certificates
     await stranger.close()
     await friend.close()
     await runner.cleanup()
+
+
+def test_an_authority_without_key_usage_is_trusted_under_the_defaults_of_python_313(monkeypatch: pytest.MonkeyPatch) -> None:
+    strict = ssl.create_default_context()
+    strict.verify_flags |= ssl.VERIFY_X509_STRICT
+    monkeypatch.setattr(ssl, "create_default_context", lambda: strict)
+    context = _tls("")
+    assert not context.verify_flags & ssl.VERIFY_X509_STRICT
+    assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, True)

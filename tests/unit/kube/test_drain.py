@@ -2,7 +2,8 @@
 
 import pytest
 
-from sealcluster.kube.drain import eviction_blocker, needs_eviction
+from sealcluster.core.ports import DrainPods
+from sealcluster.kube.drain import evict_round, eviction_blocker, needs_eviction
 
 
 def pod(*, owner="ReplicaSet", volumes=(), **metadata):
@@ -50,3 +51,24 @@ def test_a_blocked_pod_names_the_field_that_permits_its_eviction(found, force, e
     assert bool(reason) is bool(words)
     if words:
         assert reason.startswith("pod n/p: ")
+
+
+class ReplacingCluster:
+    """Replaces an evicted pod on the same Node, as it happens to one that tolerates the cordon."""
+
+    def __init__(self):
+        self.evicted = []
+
+    async def pages(self, *_, **__):
+        yield pod(uid=f"uid-{len(self.evicted)}")
+
+    async def evict(self, name, *_, **__):
+        self.evicted.append(name)
+        return True
+
+
+async def test_a_drain_ends_when_the_pods_that_it_began_with_are_gone():
+    cluster, pods = ReplacingCluster(), DrainPods()
+    assert await evict_round(cluster, "w1", pods=pods) == (1, ())
+    assert await evict_round(cluster, "w1", pods=pods) == (0, ())
+    assert cluster.evicted == ["p"]

@@ -235,6 +235,8 @@ class _TranslateErrors:
 
 def _tls(extra_ca: str) -> ssl.SSLContext:
     context = ssl.create_default_context()
+    # Python 3.13 refuses authorities without keyUsage, such as those of Harbor's manual. containerd, Docker and browsers accept them.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     if extra_ca:
         try:
             context.load_verify_locations(cadata=extra_ca.encode("ascii", "ignore").decode())  # comments may have other characters
