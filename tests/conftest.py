@@ -1,5 +1,7 @@
 """What all tests may use."""
 
+import os
+
 from hypothesis import settings
 
 pytest_plugins = [
@@ -12,6 +14,9 @@ pytest_plugins = [
     "sampling",
     "limits",
 ]
+
+# No test may reach the real sources of the built-in images, nor may a process that a test starts. Nothing listens on this port.
+os.environ["SEALCLUSTER_MIRROR"] = "http://127.0.0.1:1"
 
 # The time of an example says more about what else the computer does than about our code.
 settings.register_profile("shared computer", deadline=None)

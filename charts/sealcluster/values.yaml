@@ -58,6 +58,8 @@ operator:
   exitSeconds: 20
   # Registries of cluster images and S3 stores (`host:port`) to contact over plain HTTP.
   insecureRegistries: []
+  # Replacements for the sources of built-in images: `URL` for all, `HOST=URL` for one, or an archive in the archive directory.
+  mirror: []
   # Additional environment variables, as in a container.
   extraEnv: []
 

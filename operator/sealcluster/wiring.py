@@ -16,6 +16,7 @@ from sealcluster.backup.store import S3Backups
 from sealcluster.core.ports import PKI, CertificatePolicy, Endpoint, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
+from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.workload import KubeWorkloads
@@ -59,6 +60,8 @@ class Adapters:
     """URL of the HTTP proxy for registries and S3 stores. It may contain a password."""
     no_proxy: tuple[str, ...] = ()
     """Hosts and domain suffixes that are reached without the proxy."""
+    mirror: Mirror = field(default_factory=Mirror.from_environment)
+    """Replacements for the sources of built-in images."""
     clock: SystemClock = field(default_factory=SystemClock)
 
     def __post_init__(self) -> None:
@@ -78,6 +81,7 @@ class Adapters:
                 extra_ca=self.extra_ca.read_text() if self.extra_ca else "",
                 proxy=self.proxy,
                 no_proxy=frozenset(self.no_proxy),
+                mirror=self.mirror,
             )
         )
 

@@ -30,6 +30,10 @@
 - name: SEALCLUSTER_INSECURE_REGISTRIES
   value: {{ join "," . | quote }}
 {{- end }}
+{{- with $operator.mirror }}
+- name: SEALCLUSTER_MIRROR
+  value: {{ join "," . | quote }}
+{{- end }}
 {{- if include "sealcluster.hasExtraCA" . }}
 - name: SEALCLUSTER_EXTRA_CA
   value: /etc/sealcluster/ca/extra.pem

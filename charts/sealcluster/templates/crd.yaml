@@ -56,12 +56,20 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     ref:
-                      description: 'Reference of the image: registry/repository:tag, registry/repository@sha256:…, oci-archive:FILE
-                        or docker-archive:FILE. The operator reads files only from its own archive directory.'
+                      description: 'Reference of the image: the built-in kubernetes:vX.Y.Z or flannel:vX.Y.Z, registry/repository:tag,
+                        registry/repository@sha256:…, oci-archive:FILE or docker-archive:FILE. The operator reads files only
+                        from its own archive directory.'
                       maxLength: 1024
                       minLength: 1
                       pattern: ^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$
                       type: string
+                    recipe:
+                      maximum: 999999
+                      minimum: 1
+                      type: integer
+                      description: 'Revision of the recipe (scripts, and versions of containerd and other parts) by which
+                        a built-in image is assembled. A change updates the hosts. Default: the newest one at the time when
+                        ref was set.'
                     env:
                       additionalProperties:
                         maxLength: 4096
@@ -86,8 +94,7 @@ spec:
                         label sealcluster.io/network.'
                     intermediateRefs:
                       description: 'Images of the minor versions in between, for an upgrade over several minor versions of
-                        Kubernetes. Default: the newest patch of each in the same repository. Archives have no repository,
-                        so their images must be listed here.'
+                        Kubernetes. Default: the newest patch of each, from the same repository or archive, or built in.'
                       items:
                         maxLength: 1024
                         minLength: 1
@@ -99,6 +106,9 @@ spec:
                   - name
                   - ref
                   type: object
+                  x-kubernetes-validations:
+                  - message: recipe is only for the built-in images kubernetes:vX.Y.Z and flannel:vX.Y.Z
+                    rule: '!has(self.recipe) || self.ref.startsWith(''kubernetes:v'') || self.ref.startsWith(''flannel:v'')'
                 maxItems: 64
                 minItems: 1
                 type: array

@@ -17,7 +17,8 @@ IMAGE_REF_PATTERN = (
     r"|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*"
     r"(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$"
 )
-
+BUILT_IN_PATTERN = r"^(kubernetes|flannel)(:[^/@]*)?$"
+"""Short names of the images that SealCluster assembles itself."""
 
 ImageRef = Annotated[str, StringConstraints(pattern=IMAGE_REF_PATTERN, min_length=1, max_length=1024)]
 
@@ -25,12 +26,24 @@ ImageRef = Annotated[str, StringConstraints(pattern=IMAGE_REF_PATTERN, min_lengt
 class ClusterImage(ApiModel):
     """Cluster image: a root file system with Kubernetes, a patch of the root file system, or an application."""
 
+    rules: ClassVar[tuple[Rule, ...]] = (
+        Rule(
+            cel="!has(self.recipe) || self.ref.startsWith('kubernetes:v') || self.ref.startsWith('flannel:v')",
+            holds=lambda image: image.recipe is None or image.ref.startswith(("kubernetes:v", "flannel:v")),
+            message="recipe is only for the built-in images kubernetes:vX.Y.Z and flannel:vX.Y.Z",
+        ),
+    )
+
     name: ImageName
     """Name of the image in this SealCluster. spec.configs and the status refer to it."""
 
     ref: ImageRef
-    """Reference of the image: registry/repository:tag, registry/repository@sha256:…, oci-archive:FILE or docker-archive:FILE. The
-    operator reads files only from its own archive directory."""
+    """Reference of the image: the built-in kubernetes:vX.Y.Z or flannel:vX.Y.Z, registry/repository:tag, registry/repository@sha256:…,
+    oci-archive:FILE or docker-archive:FILE. The operator reads files only from its own archive directory."""
+
+    recipe: Annotated[int, Field(ge=1, le=999999)] | None = None
+    """Revision of the recipe (scripts, and versions of containerd and other parts) by which a built-in image is assembled. A change
+    updates the hosts. Default: the newest one at the time when ref was set."""
 
     env: Env = Field(default={})
     """Environment variables for this image's templates and commands. They override the variables in the image. spec.env and the env
@@ -45,7 +58,7 @@ class ClusterImage(ApiModel):
 
     intermediate_refs: Annotated[tuple[ImageRef, ...], Field(max_length=16)] = ()
     """Images of the minor versions in between, for an upgrade over several minor versions of Kubernetes. Default: the newest patch of
-    each in the same repository. Archives have no repository, so their images must be listed here."""
+    each, from the same repository or archive, or built in."""
 
 
 class ConfigStrategy(StrEnum):

@@ -17,6 +17,7 @@ from sealcluster.cli.state.records import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostTarget, Management
 from sealcluster.engine import Ports
+from sealcluster.images.mirror import Mirror
 
 if TYPE_CHECKING:
     from sealcluster.kube.client import KubeClient
@@ -46,7 +47,7 @@ class Environment:
         """Returns the adapters for hosts and registries. Image content goes to `.store` in the state directory `root`."""
         from sealcluster.wiring import Adapters  # noqa: PLC0415 - half of the start-up time; only commands that use hosts need it
 
-        proxy, no_proxy = registry_proxy(settings.insecure_registries)
+        mirror, proxy, no_proxy = network_settings(settings)
         root.mkdir(mode=0o700, parents=True, exist_ok=True)
         return Connections(
             Adapters(
@@ -55,6 +56,7 @@ class Environment:
                 extra_ca=Path(settings.registry_ca) if settings.registry_ca else None,
                 proxy=proxy,
                 no_proxy=no_proxy,
+                mirror=mirror,
             )
         )
 
@@ -111,6 +113,12 @@ class Connections:
     def shell(self, target: HostTarget) -> Shell:
         """Returns a host on which to run commands."""
         return self._adapters.hosts.ssh_host(target)
+
+
+def network_settings(settings: Settings) -> tuple[Mirror, str, tuple[str, ...]]:
+    """Returns the mirror, the proxy, and the hosts to reach without it. The mirror in the environment is for clusters without their own."""
+    mirror = Mirror.parse(settings.mirror) if settings.mirror else Mirror.from_environment()
+    return mirror, *registry_proxy((*settings.insecure_registries, *mirror.plain_http))
 
 
 def registry_proxy(insecure_registries: Sequence[str]) -> tuple[str, tuple[str, ...]]:

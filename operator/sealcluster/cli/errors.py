@@ -106,6 +106,7 @@ _CLI_TERMS = (
         re.compile(r"kubectl annotate sealcluster (\S+) -n \S+ --overwrite sealcluster\.io/restore=([^\s;@]+)(?:@[^\s;]+)?"),
         r"sealcluster restore \1 --snapshot \2",
     ),
+    (re.compile(r"in the operator's setting SEALCLUSTER_MIRROR"), "with --mirror URL"),
     (re.compile(r"in the operator's settings"), "with --insecure-registry HOST:PORT"),
     (re.compile(r"to the operator's extra CA certificates"), "with --registry-ca FILE"),
 )

@@ -19,7 +19,7 @@ def observe(context: Context, request: Request, *, images: bool = True, backups:
     records = Records(context.common.root, request.cluster.name)
     request = with_credentials(records, request)
     cluster = with_generation(records.applied_if_readable(), request.cluster)
-    settings = records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca)
+    settings = records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
     management = ReadOnlyManagement(records.management, request.referenced)
 
     async def work() -> Report:

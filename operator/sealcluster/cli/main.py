@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import typer
 
+from sealcluster.cli.commands import image
 from sealcluster.cli.commands.apply import apply
 from sealcluster.cli.commands.convert import convert
 from sealcluster.cli.commands.delete import delete
@@ -66,6 +67,7 @@ COMMANDS: dict[str, tuple[Callable[..., None], str]] = {
 
 for name, (command, summary) in COMMANDS.items():
     app.command(name, cls=Command, short_help=summary)(flatten_options(command))
+app.add_typer(image.group, name="image")
 
 
 def main() -> None:

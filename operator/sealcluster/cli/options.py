@@ -14,6 +14,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.cli.input.parsers import parse_duration, parse_pairs
+from sealcluster.cli.input.pod_network import Network
 from sealcluster.cli.state.records import cluster_names
 
 STATE_DIRECTORY = "~/.sealcluster"
@@ -98,6 +99,12 @@ class RegistryOptions:
     registry_ca: Annotated[
         Path | None, typer.Option(metavar="FILE", dir_okay=False, help="PEM file with certificate authorities to trust for registries.")
     ] = None
+    mirror: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="URL", help="Source of built-in images: URL, HOST=URL or an archive (default: $SEALCLUSTER_MIRROR). Repeatable."
+        ),
+    ] = None
 
 
 @dataclass(frozen=True)
@@ -125,6 +132,12 @@ class ClusterOptions:
     ] = None
     strict_host_keys: Annotated[bool, typer.Option("--strict-host-keys", help="Refuse host keys that --known-hosts does not list.")] = False
     bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host.")] = None
+    network: Annotated[
+        Network | None,
+        typer.Option(
+            metavar="NAME", help="Pod network to add: flannel or none (default: flannel for a new cluster of only kubernetes:vX.Y.Z)."
+        ),
+    ] = None
     pod_subnet: Annotated[str | None, typer.Option(metavar="CIDR", help="Pod network (default: 100.64.0.0/10).")] = None
     service_subnet: Annotated[str | None, typer.Option(metavar="CIDR", help="Service network (default: 10.96.0.0/22).")] = None
     config_file: Annotated[

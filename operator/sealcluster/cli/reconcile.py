@@ -126,7 +126,9 @@ def _store(context: Context, records: Records, before: SealCluster | None, reque
     cluster = with_generation(before, request.cluster)
     for (kind, name), data in request.referenced.items():
         context.environment.run(records.management.put(kind, name, data))
-    records.store_settings(records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca))
+    records.store_settings(
+        records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
+    )
     records.store_applied(cluster)
     return cluster
 

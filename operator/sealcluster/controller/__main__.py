@@ -29,6 +29,7 @@ def main() -> int:
             store_limit=settings.store_limit,
             proxy=settings.proxy,
             no_proxy=settings.no_proxy,
+            mirror=settings.mirror,
         )
         return Manager(client, adapters, settings.instance, settings.argocd_namespace, settings.namespaces)
 

@@ -16,6 +16,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from sealcluster.core.errors import TerminalError
+from sealcluster.images.mirror import Mirror
 
 PREFIX = "SEALCLUSTER_"
 _SERVICE_LINK = re.compile(r".*_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)(_\w+)?)?)")
@@ -62,6 +63,13 @@ def _proxy(text: str) -> str:
     return text
 
 
+def _mirror(text: str) -> Mirror:
+    try:
+        return Mirror.parse([text])
+    except TerminalError as error:
+        raise ValueError(f"{error.message.partition(': ')[2]}; {error.remedy}") from error
+
+
 def _lease(text: str) -> tuple[str, str] | None:
     if text and not re.fullmatch(r"[a-z0-9.-]+/[a-z0-9.-]+", text):
         raise ValueError("must be NAMESPACE/NAME")
@@ -82,6 +90,7 @@ _PARSERS: Mapping[str, Callable[[str], Any]] = {
     "store_limit": _bytes,
     "proxy": _proxy,
     "no_proxy": _list,
+    "mirror": _mirror,
     "exit_seconds": float,
     "ui_tls": _path,
     "ui_port": _port,
@@ -120,6 +129,8 @@ class Settings:
     """HTTP proxy for registries and S3 stores, ``http://HOST:PORT``. The URL may contain a user and password."""
     no_proxy: tuple[str, ...] = ()
     """Registries and S3 stores to reach without the proxy: hosts, domains (including subdomains) and networks (``10.0.0.0/8``)."""
+    mirror: Mirror = field(default_factory=Mirror)
+    """Replacements for the sources of built-in images: ``URL``, ``HOST=URL``, or the name of an archive in `archives`."""
     argocd_namespace: str = ""
     """Namespace of Argo CD. Ready SealClusters with the label ``sealcluster.io/argocd=true`` are registered there. Default: none."""
     ui_tls: Path | None = None

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol
 
+from sealcluster.core.builtin import Origin
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.images import ImageInfo
@@ -185,18 +186,27 @@ class Images(Protocol):
     """Cluster images from registries and archives, in one content store."""
 
     async def resolve(
-        self, name: str, ref: str, arch: str, auth: PullAuth, progress: Progress | None = None, *, digest: str = "", user: object = None
+        self,
+        name: str,
+        ref: str,
+        arch: str,
+        auth: PullAuth,
+        progress: Progress | None = None,
+        *,
+        digest: str = "",
+        user: object = None,
+        origin: Origin | None = None,
     ) -> ImageInfo:
         """Pull missing content, verify it and split it into parts. Raises TerminalError (ImageNotFound, ArchMismatch, UnsupportedImage,
         ImageCorrupt) or TransientError (ImagePullFailed).
 
         `digest` (``sha256:<hex>``) is the image that the reference named before. It is used even if the reference names another image now.
-        Content stays in the store until `user` releases it."""
+        `origin` says how a built-in image is assembled. Content stays in the store until `user` releases it."""
         ...
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
-        """References of the newest patch of each minor version (``v1.35``) in the same repository, with the same form of tag. Empty for archives and
-        for tags without a version."""
+        """References of the newest patch of each minor version (``v1.35``) in the same repository, with the same form of tag, or in the same
+        archive. Empty for tags without a version."""
         ...
 
     async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:

@@ -111,6 +111,10 @@ class ImageRecord(Record):
     """The reference as in the spec. A changed one is resolved again."""
     digests: Mapping[str, str] = field(default_factory=dict)
     """``sha256:<hex>`` of the manifest, by architecture."""
+    recipe: int = 0
+    """Revision of the recipe of a built-in image; 0 for other images."""
+    inputs: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """Digests of what a built-in image was assembled from, by architecture and source. They let an empty store build the same image."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,12 +226,6 @@ class StateRecord(Record):
         """Digest of the image that this reference named before; empty if the reference is new."""
         record = self.images.get(name)
         return record.digests.get(arch, "") if record is not None and record.ref == ref else ""
-
-    def with_image(self, name: str, ref: str, arch: str, digest: str) -> StateRecord:
-        """A copy with the digest of this reference."""
-        record = self.images.get(name)
-        known = record if record is not None and record.ref == ref else ImageRecord(ref)
-        return replace(self, images={**self.images, name: replace(known, digests={**known.digests, arch: digest})})
 
     def dumps(self) -> str:
         """Serializes to JSON in a stable order, with the number of the format."""

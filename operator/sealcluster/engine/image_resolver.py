@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.core.builtin import is_built_in, recipe_of
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.image_records import Request, recorded, request_for, step_request
 from sealcluster.core.images import ImageInfo, version_numbers
-from sealcluster.core.ports import PullAuth
-from sealcluster.core.state import ImageRecord, StateRecord
+from sealcluster.core.ports import Progress, PullAuth
+from sealcluster.core.state import StateRecord
 from sealcluster.core.upgrade_path import minor, minors_between, next_stage
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import reason_not_to_return
+
+_Pull = Callable[[Request], Awaitable[ImageInfo]]
 
 
 class ImageResolver:
@@ -24,7 +28,7 @@ class ImageResolver:
         self._observer = observer
         self._reference_watch = reference_watch
 
-    async def resolve(self, arch: str) -> None:
+    async def resolve(self, arch: str, progress: Progress | None = None) -> None:
         """Pull the images for an architecture and keep their metadata.
 
         The state record holds the digest of each reference before anything else uses it. Without it, a tag that is pushed again would run an
@@ -36,15 +40,18 @@ class ImageResolver:
             await self._reference_watch.used(desired.spec)
             auth = await ports.management.pull_auth([str(r.name) for r in desired.spec.pull_secret_refs])
         refs = _references(desired.spec)
+        requests = [request_for(self._observer.state, image, arch) for image in desired.spec.images]
         path_refs = [ref for _, ref in _on_the_way(self._observer.state)]
-        await ports.images.release(self, keep=[*refs, *((name, ref) for name, _ in refs for ref in path_refs)])
-        infos = [
-            await ports.images.resolve(name, ref, arch, auth, digest=self._observer.state.image_digest(name, ref, arch), user=self)
-            for name, ref in refs
-        ]
+        await ports.images.release(self, keep=[(r.name, ref) for r in requests for ref in (r.ref, *path_refs)])
+
+        async def pull(request: Request) -> ImageInfo:
+            more = {} if request.origin is None else {"origin": request.origin}
+            return await ports.images.resolve(request.name, request.ref, arch, auth, progress, digest=request.digest, user=self, **more)
+
+        infos = [await pull(request) for request in requests]
         if refs != _references(self._observer.desired.spec):
             return  # the next pass pulls the new images
-        path = await self._upgrade_path(infos, arch, auth)
+        path = await self._upgrade_path(infos, arch, auth, pull)
         before = dict(self._observer.images)
         stage, between = next_stage(infos, path)
         self._observer.images[arch] = stage
@@ -76,9 +83,9 @@ class ImageResolver:
             self._observer.destinations.clear()
             self._observer.image_refs = ()
 
-    async def _upgrade_path(self, infos: Sequence[ImageInfo], arch: str, auth: PullAuth) -> tuple[ImageInfo, ...]:
+    async def _upgrade_path(self, infos: Sequence[ImageInfo], arch: str, auth: PullAuth, pull: _Pull) -> tuple[ImageInfo, ...]:
         """Rootfs images of the minor versions on the way to the spec's, ascending. They are chosen once for each reference."""
-        state, images = self._observer.state, self._observer.ports.images
+        state = self._observer.state
         rootfs = next((i for i in infos if i.type == "rootfs"), None)
         if not state.init.initialized or rootfs is None or not state.version:
             return ()
@@ -93,16 +100,11 @@ class ImageResolver:
             )
         record, needed = state.images.get(rootfs.name), minors_between(state.version, (), rootfs.version)
         same = record is not None and record.ref == rootfs.ref and set(needed) <= state.upgrade_path.keys()
-        chosen = dict(_on_the_way(state)) if same else await self._choose(rootfs, arch, auth)
-        path = []
-        for number, ref in chosen.items():
-            known = state.upgrade_path.get(number)
-            digest = known.digests.get(arch, "") if known is not None and known.ref == ref else ""
-            info = await images.resolve(rootfs.name, ref, arch, auth, digest=digest, user=self)
-            path.append(_checked(info, number))
+        chosen = dict(_on_the_way(state)) if same else await self._choose(rootfs, arch, auth, pull)
+        path = [_checked(await pull(step_request(state.upgrade_path.get(n), rootfs, ref, arch)), n) for n, ref in chosen.items()]
         return tuple(sorted(path, key=lambda info: version_numbers(info.version)))
 
-    async def _choose(self, rootfs: ImageInfo, arch: str, auth: PullAuth) -> dict[str, str]:
+    async def _choose(self, rootfs: ImageInfo, arch: str, auth: PullAuth, pull: _Pull) -> dict[str, str]:
         """References by minor version: those that the spec lists, else the newest patches in the same repository."""
         running, kubelets = self._observer.state.version, (node.version for node in self._observer.cluster.nodes.values())
         wanted = minors_between(running, kubelets, rootfs.version)
@@ -110,10 +112,11 @@ class ImageResolver:
             return {}
         images, found = self._observer.ports.images, {}
         for ref in next(i.intermediate_refs for i in self._observer.desired.spec.images if i.name == rootfs.name):
-            info = _checked(await images.resolve(rootfs.name, str(ref), arch, auth, user=self))
+            info = _checked(await pull(step_request(None, rootfs, str(ref), arch)))
             found[minor(info.version)] = info.ref
         if not found.keys() >= set(wanted):
-            found = {**await images.newest_patches(rootfs.ref, auth), **found}
+            on_docker_hub = is_built_in(rootfs.ref) and not recipe_of(rootfs)
+            found = {**await images.newest_patches(f"docker.io/library/{rootfs.ref}" if on_docker_hub else rootfs.ref, auth), **found}
         missing = [number for number in wanted if number not in found]
         if missing:
             raise TerminalError(
@@ -138,7 +141,8 @@ def _checked(info: ImageInfo, number: str = "") -> ImageInfo:
 
 
 def _references(spec: SealClusterSpec) -> tuple[tuple[str, str], ...]:
-    return tuple((str(i.name), str(i.ref)) for i in spec.images)
+    """Names of the images, each with all that selects its content."""
+    return tuple((str(i.name), f"{i.ref} recipe {i.recipe}" if i.recipe else str(i.ref)) for i in spec.images)
 
 
 def _on_the_way(state: StateRecord) -> tuple[tuple[str, str], ...]:
@@ -147,11 +151,6 @@ def _on_the_way(state: StateRecord) -> tuple[tuple[str, str], ...]:
 
 
 def _recorded(state: StateRecord, arch: str, infos: Sequence[ImageInfo], path: Sequence[ImageInfo]) -> StateRecord:
-    for info in infos:
-        state = state.with_image(info.name, info.ref, arch, info.digest)
-    records = {}
-    for info in path:
-        known = state.upgrade_path.get(minor(info.version))
-        digests = known.digests if known is not None and known.ref == info.ref else {}
-        records[minor(info.version)] = ImageRecord(info.ref, {**digests, arch: info.digest})
-    return replace(state, upgrade_path=records)
+    images = {info.name: recorded(state.images.get(info.name), info, arch) for info in infos}
+    steps = {minor(info.version): recorded(state.upgrade_path.get(minor(info.version)), info, arch) for info in path}
+    return replace(state, images={**state.images, **images}, upgrade_path=steps)

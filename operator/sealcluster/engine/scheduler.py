@@ -9,6 +9,7 @@ from collections.abc import Set as AbstractSet
 
 from sealcluster.core.errors import Fenced, SealError, StateConflict
 from sealcluster.core.plan import Action, PhasePlan
+from sealcluster.core.ports import Progress
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.action_results import ActionResults
 from sealcluster.engine.executor import Executor
@@ -23,7 +24,12 @@ class Scheduler:
     """The running actions of one engine, by queue."""
 
     def __init__(
-        self, observer: Observer, executor: Executor, planner: Planner, results: ActionResults, resolve: Callable[[str], Awaitable[None]]
+        self,
+        observer: Observer,
+        executor: Executor,
+        planner: Planner,
+        results: ActionResults,
+        resolve: Callable[[str, Progress], Awaitable[None]],
     ) -> None:
         self._observer = observer
         self._executor = executor
@@ -194,7 +200,7 @@ class Scheduler:
             self._executor.for_plan(view),
             observer.ports.certs,
             observer.ports.clock,
-            self._resolve,
+            lambda arch: self._resolve(arch, progress),
             progress,
             observer.ports.token,
             observer.drained.add,

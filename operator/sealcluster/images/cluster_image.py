@@ -9,6 +9,7 @@ from dataclasses import replace
 from sealcluster.core import yaml_reader
 from sealcluster.core.images import ImageInfo
 from sealcluster.images.errors import ImageCorrupt, UnsupportedImage
+from sealcluster.images.layers.parts import Content
 from sealcluster.images.manifest import ImageConfig
 
 TYPES = ("rootfs", "patch", "application")
@@ -86,6 +87,20 @@ def _unsupported_runtime(ref: str, runtime: str) -> UnsupportedImage:
     return UnsupportedImage(
         f"using image {ref}: container runtime {runtime} is not supported", remedy="use the containerd flavour of this image"
     )
+
+
+def with_content(info: ImageInfo, content: Content) -> ImageInfo:
+    """Add the image's files to its description."""
+    info = replace(
+        info,
+        parts=content.parts,
+        templates=content.templates,
+        modes=content.modes,
+        small_files=content.small_files,
+        opaque=content.opaque,
+        registry=content.registry,
+    )
+    return complete(info, content.scripts, content.config)
 
 
 def complete(info: ImageInfo, files: Collection[str], config_text: str) -> ImageInfo:

@@ -9,6 +9,7 @@
     ├── RegistryUntrusted     the TLS certificate, address or redirect of the registry is not trusted
     ├── ArchMismatch          the image is not built for the host's architecture
     ├── UnsupportedImage      k3s, docker or cri-o flavour, or not a cluster image
+    ├── ImageCollision        two container images would have the same name in the cluster's registry
     └── ImageCorrupt          the content is invalid
         ├── DigestMismatch    the content does not match its digest or size
         ├── UnsafeImage       the image has entries that must not be unpacked
@@ -53,6 +54,12 @@ class ArchMismatch(TerminalError):
 
 class UnsupportedImage(TerminalError):
     """The image is of a kind that SealCluster does not install."""
+
+    default_reason = "UnsupportedImage"
+
+
+class ImageCollision(TerminalError):
+    """Two container images would have the same name in the cluster's registry."""
 
     default_reason = "UnsupportedImage"
 

@@ -16,6 +16,8 @@ class Limits:
     """Number of layers of one image."""
     download: int = 16 * GIB
     """Total compressed size of an image's layers."""
+    file: int = 2 * GIB
+    """Size of a file that a build downloads."""
     unpacked: int = 32 * GIB
     """Total uncompressed size of an image's layers. Also limits the total size of its parts."""
     ratio: int = 200

@@ -27,6 +27,10 @@ class Meter:
         """Set the number of bytes to pull."""
         self._total = total
 
+    def expect_more(self, count: int) -> None:
+        """Add to the number of bytes to pull."""
+        self._total += count
+
     def add(self, count: int) -> None:
         """Count received bytes and report the total."""
         self._done += count

@@ -11,11 +11,16 @@ from pathlib import Path
 from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
+from sealcluster.core.builtin import Origin, is_built_in, origin_of
 from sealcluster.core.errors import TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.upgrade_path import newest_patches
 from sealcluster.images import cluster_image
+from sealcluster.images.assembly.sources import Sources
+from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.builtin import builder, releases
+from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.images.errors import ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
 from sealcluster.images.layers.archive import Archive, ArchivedImage, find_archive, uncompressed
 from sealcluster.images.layers.decompress import Span, open_layer
@@ -58,6 +63,7 @@ class _Image:
     arch: str
     auth: PullAuth
     digest: str
+    origin: Origin
     store: ContentStore
 
 
@@ -69,6 +75,7 @@ class ImageService:
         self._store = ContentStore(settings.store)
         self._threads = ThreadPoolExecutor(_THREADS, thread_name_prefix="images")
         self._registry = RegistryClient(settings, self._store, self._threads)
+        self._sources = Sources(settings, self._store, self._threads)
         self._packing = asyncio.Semaphore(1)
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._images: dict[object, dict[tuple[str, str, str], _Image]] = {}
@@ -82,11 +89,21 @@ class ImageService:
     async def close(self) -> None:
         """Close connections, stop threads and release the store's content for garbage collection."""
         await self._registry.close()
+        await self._sources.close()
         await asyncio.to_thread(self._threads.shutdown)
         self._store.lease.close()
 
     async def resolve(
-        self, name: str, ref: str, arch: str, auth: PullAuth, progress: Progress | None = None, *, digest: str = "", user: object = None
+        self,
+        name: str,
+        ref: str,
+        arch: str,
+        auth: PullAuth,
+        progress: Progress | None = None,
+        *,
+        digest: str = "",
+        user: object = None,
+        origin: Origin | None = None,
     ) -> ImageInfo:
         """Return the image. Pulls, verifies and unpacks whatever is not in the store yet.
 
@@ -96,23 +113,55 @@ class ImageService:
         allowed to pull must not become available to another. Only if the registry does not answer, or no longer has `digest`,
         the last result for the same reference, digest and credentials is used.
 
+        A built-in image is assembled as `origin` says (default: by the newest recipe).
+
         The content is protected from garbage collection until `release` is called for `user`.
         """
         store = self._store.for_usage()
+        meter = Meter(progress, name, asyncio.get_running_loop())
+        origin = origin or Origin()
         try:
-            info = await self._resolve(store, name, ref, arch, auth, progress, digest)
+            if is_built_in(ref) and not origin.docker_hub:
+                info = await self._built_in(self._workshop(store, meter, auth), ref, arch, digest, origin)
+            else:
+                info = await self._resolve(store, name, ref, arch, auth, meter, digest)
         except BaseException:
             await self._run(store.release)
             raise
         images = self._images.setdefault(user, {})
         before = images.get((name, ref, arch))
-        images[name, ref, arch] = _Image(user, name, ref, arch, auth, info.digest, store)
+        images[name, ref, arch] = _Image(user, name, ref, arch, auth, info.digest, origin_of(info, origin), store)
         if before is not None:
             await self._run(before.store.release)
-        return info
+        return cluster_image.for_cluster(info, name, ref)
+
+    @asynccontextmanager
+    async def workshop(self, name: str, auth: PullAuth, progress: Progress | None = None) -> AsyncIterator[Workshop]:
+        """Yield the means to build images. What is built stays in the store while the context lasts."""
+        store = self._store.for_usage()
+        try:
+            yield self._workshop(store, Meter(progress, name, asyncio.get_running_loop()), auth)
+        finally:
+            await self._run(store.release)
+
+    def _workshop(self, store: ContentStore, meter: Meter, auth: PullAuth) -> Workshop:
+        return Workshop(store, self._sources, self._threads, self._settings.limits, self._make_room, meter, auth)
+
+    async def _built_in(self, shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
+        async with self._lock(f"building {ref} for {arch}"):
+            info = await builder.known_image(shop, ref, arch, digest, origin)
+            if info is not None:
+                return info
+            # The downloads are protected only until the image is assembled. Then its record protects what it needs.
+            async with self.workshop(ref, shop.auth) as temporary:
+                info = await builder.built_in_image(replace(temporary, meter=shop.meter), ref, arch, digest, origin)
+                await self._run(records.load, shop.store, records.key_of(info.digest.removeprefix("sha256:")))
+            return info
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """Return the references of the newest patch of each minor version (`v1.35`) in the same repository, with the same form of tag."""
+        if is_built_in(ref):
+            return await releases.earlier_patches(self._sources, load_recipe(), ref)
         reference = parse_reference(ref)
         if isinstance(reference, ArchiveReference):
             return {}
@@ -127,11 +176,8 @@ class ImageService:
         for key in images.keys() - kept.keys():
             await self._run(images[key].store.release)
 
-    async def _resolve(
-        self, store: ContentStore, name: str, ref: str, arch: str, auth: PullAuth, progress: Progress | None, digest: str
-    ) -> ImageInfo:
+    async def _resolve(self, store: ContentStore, name: str, ref: str, arch: str, auth: PullAuth, meter: Meter, digest: str) -> ImageInfo:
         reference = parse_reference(ref)
-        meter = Meter(progress, name, asyncio.get_running_loop())
         credentials = credentials_for(auth.auths, reference) if isinstance(reference, RegistryReference) else None
 
         async def key(digest: str) -> str:
@@ -155,7 +201,7 @@ class ImageService:
             info = known
         for meaning in {digest, info.digest}:  # with the digest too, for when the tag is pushed again
             await self._run(records.save_resolution, self._store, await key(meaning), info.digest.removeprefix("sha256:"))
-        return cluster_image.for_cluster(info, name, ref)
+        return info
 
     @asynccontextmanager
     async def open_part(self, digest: str) -> AsyncIterator[Path]:
@@ -171,7 +217,7 @@ class ImageService:
             image = next((image for image in every if digest in image.store.usage.names), None)
             if image is None:
                 raise TransientError(f"opening content {digest[:12]}: the image store does not have it", reason="ImagePullFailed")
-            await self.resolve(image.name, image.ref, image.arch, image.auth, digest=image.digest, user=image.user)
+            await self.resolve(image.name, image.ref, image.arch, image.auth, digest=image.digest, user=image.user, origin=image.origin)
             if not await self._run(self._store.verify, digest):
                 raise TransientError(f"opening content {digest[:12]}: the image store lost it again", reason="ImagePullFailed")
         self._verified.add(digest)
@@ -326,16 +372,7 @@ class ImageService:
                 store.lease.end(blobs)
             tree = unpack(layers, limits, what)
             content = PartWriter(tree, layers, store, limits, what, self._make_room).write(meter.report)
-        info = replace(
-            info,
-            parts=content.parts,
-            templates=content.templates,
-            modes=content.modes,
-            small_files=content.small_files,
-            opaque=content.opaque,
-            registry=content.registry,
-        )
-        info = cluster_image.complete(info, content.scripts, content.config)
+        info = cluster_image.with_content(info, content)
         records.save(store, records.key_of(info.digest.removeprefix("sha256:")), info)
         return info
 

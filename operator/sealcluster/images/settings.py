@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sealcluster.images.limits import GIB, Limits
+from sealcluster.images.mirror import Mirror
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +31,8 @@ class ImageSettings:
     """URL of an HTTP proxy. May contain a password."""
     no_proxy: frozenset[str] = frozenset()
     """Hosts, domains and networks that bypass the proxy."""
+    mirror: Mirror = field(default_factory=Mirror.from_environment)
+    """Replacements for the sources of built-in images."""
     connect_timeout: float = 10.0
     read_timeout: float = 30.0
     """Seconds without data after which a response times out."""

@@ -24,8 +24,24 @@ def host_env(view: ClusterView, host: HostView) -> dict[str, str]:
 
 
 def application_env(view: ClusterView, host: HostView, image: ImageInfo) -> dict[str, str]:
-    """Variables for the templates and commands of an application image on the host that runs them."""
-    return {**_image_env(view, image), **_user_env(view, host), **_system_env(view, host)}
+    """Variables for the templates and commands of an application image on the host that runs them.
+
+    The cluster's networks replace an image's defaults, but not what the spec sets: older specs pass these names themselves.
+    """
+    spec = view.spec.image(image.name)
+    return {**image.env, **network_env(view), **(spec.env if spec else {}), **_user_env(view, host), **_system_env(view, host)}
+
+
+def network_env(view: ClusterView) -> dict[str, str]:
+    """The cluster's networks and the address of its API. They are part of no digest, so that clusters of earlier releases stay as they are."""
+    network, endpoint = view.spec.network, view.spec.endpoint
+    return {
+        "podSubnet": str(network.pod_subnet),
+        "serviceSubnet": str(network.service_subnet),
+        "dnsDomain": str(network.dns_domain),
+        "apiServerHost": str(endpoint.domain),
+        "apiServerPort": str(endpoint.port),
+    }
 
 
 def _image_env(view: ClusterView, image: ImageInfo) -> dict[str, str]:

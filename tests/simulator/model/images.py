@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from sealcluster.core.builtin import Origin
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
@@ -55,7 +56,16 @@ class ModelImages:
         self.images[key] = built
 
     async def resolve(
-        self, name: str, ref: str, arch: str, auth: PullAuth, progress: Progress | None = None, *, digest: str = "", user: object = None
+        self,
+        name: str,
+        ref: str,
+        arch: str,
+        auth: PullAuth,
+        progress: Progress | None = None,
+        *,
+        digest: str = "",
+        user: object = None,
+        origin: Origin | None = None,
     ) -> ImageInfo:
         """Pull an image."""
         await asyncio.sleep(self._timing.sample("image-pull", ref))

@@ -7,6 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sealcluster.core.image_records import recorded
+from sealcluster.core.images import ImageInfo
 from sealcluster.core.state import FORMAT, FirstKey, GuestRecord, ImageRecord, InitRecord, InventoryEntry, StateRecord
 from unit.properties.strategies import quick
 
@@ -61,7 +63,9 @@ def test_fields_of_a_later_release_survive_a_rollback(added):
     for name, record in records(written).items():
         record.update(added[name])
     read = StateRecord.loads(json.dumps(written))
-    changed = read.with_host(replace(read.inventory["m1"], leaving=True)).with_image("cni", "registry.example/cni:v1", "arm64", "sha256:4")
+    changed = read.with_host(replace(read.inventory["m1"], leaving=True))
+    image = ImageInfo("registry.example/cni:v1", "cni", "sha256:4", "arm64", "application")
+    changed = replace(changed, images={**read.images, "cni": recorded(read.images["cni"], image, "arm64")})
     changed = replace(changed, fence=8, init=replace(changed.init, attempt=3))
     for name, record in records(json.loads(changed.dumps())).items():
         assert {key: record[key] for key in added[name]} == added[name]

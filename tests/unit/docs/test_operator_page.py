@@ -5,6 +5,7 @@ import re
 
 from labkit.manifests import ROOT
 from sealcluster.controller.settings import PREFIX, Settings
+from sealcluster.images.mirror import Mirror
 
 PAGE = (ROOT / "docs" / "operator.md").read_text()
 ROWS = {m[1]: m[2].strip() for m in re.finditer(r"^\| `(SEALCLUSTER_\w+)` \| ([^|]*)\|", PAGE, re.MULTILINE)}
@@ -23,7 +24,7 @@ def test_defaults_are_those_of_the_code() -> None:
 
 def test_what_has_no_default_is_empty() -> None:
     assert {name for name, value in ROWS.items() if value == "none"} == {
-        PREFIX + field.name.upper() for field in dataclasses.fields(Settings) if getattr(Settings(), field.name) in ((), "", None)
+        PREFIX + field.name.upper() for field in dataclasses.fields(Settings) if getattr(Settings(), field.name) in ((), "", None, Mirror())
     } - {"SEALCLUSTER_NAMESPACES", "SEALCLUSTER_KUBECONFIG"}
 
 

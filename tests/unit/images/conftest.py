@@ -6,9 +6,11 @@ from pathlib import Path
 import pytest
 
 from sealcluster.core.ports import PullAuth
+from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.registry_server import Registry
+from unit.images.upstream import Upstream
 
 ANONYMOUS = PullAuth()
 
@@ -29,6 +31,19 @@ async def service(settings: ImageSettings) -> AsyncIterator[ImageService]:
     images = ImageService(settings)
     yield images
     await images.close()
+
+
+@pytest.fixture
+async def upstream() -> AsyncIterator[Upstream]:
+    async with Upstream() as server:
+        server.add_kubernetes("v1.34.3")
+        server.add_flannel()
+        yield server
+
+
+@pytest.fixture
+def mirrored(tmp_path: Path, upstream: Upstream) -> ImageSettings:
+    return ImageSettings(tmp_path / "store", mirror=Mirror.parse([upstream.url]), first_wait=0.001, max_wait=0.01)
 
 
 @pytest.fixture(scope="session")

@@ -53,11 +53,7 @@ class Registry:
 
     async def __aenter__(self) -> Registry:
         app = web.Application()
-        app.router.add_get("/token", self._token)
-        app.router.add_get("/v2/{repository:.+}/manifests/{wanted}", self._manifest)
-        app.router.add_get("/v2/{repository:.+}/tags/list", self._tags)
-        app.router.add_get("/v2/{repository:.+}/blobs/{digest}", self._blob)
-        app.router.add_get("/elsewhere/{digest}", self._elsewhere)
+        self.routes(app.router)
         self._runner = web.AppRunner(app, shutdown_timeout=0.1)
         await self._runner.setup()
         site = web.TCPSite(self._runner, "127.0.0.1", 0)
@@ -65,6 +61,13 @@ class Registry:
         host, port = self._runner.addresses[0][:2]
         self.address = f"{host}:{port}"
         return self
+
+    def routes(self, router: web.UrlDispatcher) -> None:
+        router.add_get("/token", self._token)
+        router.add_get("/v2/{repository:.+}/manifests/{wanted}", self._manifest)
+        router.add_get("/v2/{repository:.+}/tags/list", self._tags)
+        router.add_get("/v2/{repository:.+}/blobs/{digest}", self._blob)
+        router.add_get("/elsewhere/{digest}", self._elsewhere)
 
     async def __aexit__(self, *_: object) -> None:
         if self._runner is not None:
@@ -89,7 +92,7 @@ class Registry:
         wanted = {"": given, "basic": basic, "bearer": "Bearer good-token"}[self.auth]
         if given == wanted:
             return None
-        scope = f'scope="repository:{request.match_info["repository"]}:pull"'
+        scope = f'scope="repository:{request.match_info.get("repository")}:pull"'
         bearer = f'Bearer realm="http://{self.address}/token",service="test, registry",{scope}'
         return web.Response(status=401, headers={"WWW-Authenticate": 'Basic realm="x"' if self.auth == "basic" else bearer})
 

@@ -14,6 +14,7 @@ from typing import Any
 from sealcluster.api import Role
 from sealcluster.cli.input.config_files import read_config_files
 from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, parse_pairs
+from sealcluster.cli.input.pod_network import with_pod_network
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.core.errors import TerminalError
 
@@ -29,7 +30,8 @@ Document = dict[str, Any]
 def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document:
     """Returns the SealCluster as a document that is not validated yet. `before`: the manifest that was applied last, if any."""
     spec: Document = dict(before["spec"]) if before else {}
-    spec["images"] = _images([image_reference(text, options.transport) for text in options.images], spec.get("images", []))
+    refs, existing = [image_reference(text, options.transport) for text in options.images], spec.get("images", [])
+    spec["images"] = _images(with_pod_network(refs, options.network, [image["ref"] for image in existing]), existing)
     spec["hosts"] = _hosts(options, spec.get("hosts", []))
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})))
     if options.env:

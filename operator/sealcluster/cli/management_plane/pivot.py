@@ -146,6 +146,8 @@ def _print_operator_settings(records: Records, cluster: SealCluster) -> None:
     settings = records.settings()
     if settings.insecure_registries:
         print_message(f"the operator needs the setting SEALCLUSTER_INSECURE_REGISTRIES={','.join(settings.insecure_registries)}")
+    if settings.mirror:
+        print_message("the operator needs this cluster's --mirror in its setting SEALCLUSTER_MIRROR")
     if settings.registry_ca:
         print_message(f"the operator needs {settings.registry_ca} in its setting SEALCLUSTER_EXTRA_CA")
     files = [image.name for image in cluster.spec.images if str(image.ref).startswith(("oci-archive:", "docker-archive:"))]

@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from sealcluster.cli.state import private_files
+from sealcluster.core.builtin import Origin
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Images, Progress, PullAuth
 
@@ -41,10 +42,19 @@ class ImagesAndSnapshot:
         self._directory = directory
 
     async def resolve(
-        self, name: str, ref: str, arch: str, auth: PullAuth, progress: Progress | None = None, *, digest: str = "", user: object = None
+        self,
+        name: str,
+        ref: str,
+        arch: str,
+        auth: PullAuth,
+        progress: Progress | None = None,
+        *,
+        digest: str = "",
+        user: object = None,
+        origin: Origin | None = None,
     ) -> ImageInfo:
         """As in `Images`."""
-        return await self._images.resolve(name, ref, arch, auth, progress, digest=digest, user=user)
+        return await self._images.resolve(name, ref, arch, auth, progress, digest=digest, user=user, origin=origin)
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """As in `Images`."""

@@ -11,6 +11,7 @@ from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
 from sealcluster.cli.state.management import LocalManagement
+from sealcluster.core.builtin import Origin
 from sealcluster.core.errors import StateConflict, TerminalError, TransientError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.images import ImageInfo
@@ -117,7 +118,16 @@ class NoImages:
     """`core.ports.Images` without images, for commands that only observe hosts. Nothing is pulled."""
 
     async def resolve(
-        self, name: str, ref: str, arch: str, auth: PullAuth, progress: Progress | None = None, *, digest: str = "", user: object = None
+        self,
+        name: str,
+        ref: str,
+        arch: str,
+        auth: PullAuth,
+        progress: Progress | None = None,
+        *,
+        digest: str = "",
+        user: object = None,
+        origin: Origin | None = None,
     ) -> ImageInfo:
         """Refuses."""
         raise TransientError(f"resolving {ref}: this command does not use images", reason="ImagePullFailed")

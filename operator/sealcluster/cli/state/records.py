@@ -16,7 +16,7 @@ import json
 import logging
 import shutil
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,7 @@ from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, 
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.core.errors import TerminalError
+from sealcluster.images.mirror import absolute
 
 log = logging.getLogger("sealcluster.cli")
 
@@ -41,11 +42,14 @@ class Settings:
     """Registries without TLS (host:port)."""
     registry_ca: str | None = None
     """Path of a PEM file."""
+    mirror: tuple[str, ...] = field(default=(), repr=False)
+    """Entries of --mirror. They may contain a password."""
 
-    def updated(self, insecure_registries: Sequence[str] | None, registry_ca: Path | None) -> Settings:
+    def updated(self, insecure_registries: Sequence[str] | None, registry_ca: Path | None, mirror: Sequence[str] | None = None) -> Settings:
         """Returns the settings with new values from options."""
         merged = tuple(dict.fromkeys([*self.insecure_registries, *(insecure_registries or ())]))
-        return replace(self, insecure_registries=merged, registry_ca=str(registry_ca.resolve()) if registry_ca else self.registry_ca)
+        ca = str(registry_ca.resolve()) if registry_ca else self.registry_ca
+        return replace(self, insecure_registries=merged, registry_ca=ca, mirror=absolute(mirror) if mirror else self.mirror)
 
 
 class Records:
@@ -108,7 +112,7 @@ class Records:
         if data is None:
             return Settings()
         found = json.loads(data)
-        return Settings(tuple(found.get("insecure_registries", ())), found.get("registry_ca"))
+        return Settings(tuple(found.get("insecure_registries", ())), found.get("registry_ca"), tuple(found.get("mirror", ())))
 
     def store_settings(self, settings: Settings) -> None:
         """Stores the registry settings."""

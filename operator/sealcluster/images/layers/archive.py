@@ -29,7 +29,7 @@ from sealcluster.images.manifest import (
 from sealcluster.images.reference import ArchiveReference
 from sealcluster.images.store.content import ContentStore
 
-_NAME = "org.opencontainers.image.ref.name"
+NAME_ANNOTATION = "org.opencontainers.image.ref.name"
 _CONTAINERD_NAME = "io.containerd.image.name"
 _MAX_NESTING = 4
 
@@ -97,6 +97,14 @@ class Archive:
         """Return the image for an architecture. `name` selects one of several images."""
         return self._oci(arch, name) if kind == "oci-archive" else self._docker(arch, name)
 
+    def names(self) -> list[str]:
+        """Return the names of the images in an OCI archive."""
+        return sorted({name for entry in self._entries() for name in _names(entry)})
+
+    def _entries(self) -> list[dict[str, Any]]:
+        listed = load_json(self._read("index.json"), self._what).get("manifests")
+        return [entry for entry in listed if isinstance(entry, dict)] if isinstance(listed, list) else []
+
     def _blob(self, descriptor: Descriptor) -> bytes:
         data = self._read(f"blobs/sha256/{descriptor.digest}")
         if hashlib.sha256(data).hexdigest() != descriptor.digest:
@@ -104,14 +112,11 @@ class Archive:
         return data
 
     def _oci(self, arch: str, name: str) -> ArchivedImage:
-        document = load_json(self._read("index.json"), self._what)
-        listed = document.get("manifests")
-        entries = [entry for entry in listed if isinstance(entry, dict)] if isinstance(listed, list) else []
+        entries = self._entries()
         if name:
             entries = [entry for entry in entries if name in _names(entry)]
         if not entries:
             raise ImageNotFound(f"opening {self._what}: the archive contains no image{f' named {name}' if name else ''}")
-        document = {"manifests": entries}
         if len(entries) > 1 or entries[0].get("platform"):
             chosen = select_platform({"manifests": [_with_platform(entry, arch) for entry in entries]}, arch, self._what)
         else:
@@ -170,7 +175,11 @@ def _join(name: str, target: str) -> str:
 
 def _names(entry: dict[str, Any]) -> set[str]:
     annotations = entry.get("annotations")
-    return {str(annotations[key]) for key in (_NAME, _CONTAINERD_NAME) if key in annotations} if isinstance(annotations, dict) else set()
+    return (
+        {str(annotations[key]) for key in (NAME_ANNOTATION, _CONTAINERD_NAME) if key in annotations}
+        if isinstance(annotations, dict)
+        else set()
+    )
 
 
 def _with_platform(entry: dict[str, Any], arch: str) -> dict[str, Any]:

@@ -69,6 +69,11 @@ class TarWriter:
         self._write(_block(name[:100], kind, mode, size, link[:100]))
 
 
+def header(name: str, mode: int, size: int) -> bytes:
+    """Return the header of a regular file whose name has at most 100 bytes."""
+    return _block(name.encode(), b"0", mode, size, b"")
+
+
 def _block(name: bytes, kind: bytes, mode: int, size: int, link: bytes) -> bytes:
     length = b"%011o\0" % size if size < 8**11 else b"\x80" + size.to_bytes(11)
     fields = [name.ljust(100, b"\0"), b"%07o\0" % mode, b"%07o\0" % 0, b"%07o\0" % 0, length, b"%011o\0" % 0]

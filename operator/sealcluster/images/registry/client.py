@@ -6,6 +6,7 @@ import asyncio
 import hashlib
 from collections.abc import AsyncIterator, Callable
 from concurrent.futures import Executor
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import TypeVar, TypeVarTuple
 
@@ -21,6 +22,7 @@ from sealcluster.images.registry.transport import Login, Transport, read_capped
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store.content import ContentStore
 from sealcluster.images.store.download import Partial
+from sealcluster.images.threads import to_the_end
 
 _BATCH = 1 << 20
 _PROGRESS = 1 << 20  # bytes that an attempt must receive to count as progress
@@ -37,8 +39,18 @@ OnBytes = Callable[[int], None]
 """Called with the number of bytes that were received; negative if they have to be downloaded again."""
 
 
+@dataclass(slots=True)
+class _Download:
+    url: URL
+    login: Login
+    partial: Partial
+    on_bytes: OnBytes
+    what: str
+    on_size: OnBytes | None = None
+
+
 class RegistryClient:
-    """Pulls images into one content store."""
+    """Pulls images and files into one content store."""
 
     def __init__(self, settings: ImageSettings, store: ContentStore, threads: Executor) -> None:
         self._settings = settings
@@ -111,51 +123,71 @@ class RegistryClient:
         The number of attempts starts again whenever an attempt makes progress. Concurrent pulls of one blob from one repository wait for
         each other. Pulls from another registry do not, because that registry may be slow on purpose.
         """
-        what = f"{ref} (blob {blob.digest[:12]})"
+        url = self._transport.url(ref.host, f"{ref.repository}/blobs/sha256:{blob.digest}")
         partial = Partial(self._store, blob.digest, blob.size, f"{ref.host}/{ref.repository}")
-        while not await self._run(self._store.exists, blob.digest, blob.size):
-            if not await self._run(partial.open):
-                await asyncio.sleep(_POLL_INTERVAL)  # another task or process is pulling it
-                continue
+        login = Login(ref.host, ref.repository, credentials)
+        await self._download(_Download(url, login, partial, on_bytes, f"{ref} (blob {blob.digest[:12]})"))
+
+    async def file(self, url: URL, login: Login, digest: str, on_bytes: OnBytes, on_size: OnBytes, what: str) -> None:
+        """Download a file of which only the digest (hex) is known, like a blob. `on_size` is told its size once the server has named it."""
+        await self._download(_Download(url, login, Partial(self._store, digest, None, str(url)), on_bytes, what, on_size))
+
+    async def read(self, url: URL, login: Login, what: str) -> bytes:
+        """Return a small file."""
+        data = b""
+        async for attempt in self._retries():
+            with attempt:
+                async with self._transport.request("GET", url, login, {}, what) as response:
+                    data = await read_capped(response, self._settings.limits.manifest, what)
+        return data
+
+    async def probe(self, url: URL, login: Login, what: str) -> None:
+        """Ask for the first byte of a file. Some servers that deliver a file refuse HEAD."""
+        async for attempt in self._retries():
+            with attempt:
+                async with self._transport.request("GET", url, login, {"Range": "bytes=0-0"}, what):
+                    pass
+
+    async def _download(self, download: _Download) -> None:
+        partial = download.partial
+        while not await self._run(self._store.exists, partial.digest, partial.size):
             try:
-                if await self._run(self._store.exists, blob.digest, blob.size):
+                if not await self._run(partial.open):
+                    await asyncio.sleep(_POLL_INTERVAL)  # another task or process is pulling it
+                    continue
+                if await self._run(self._store.exists, partial.digest, partial.size):
                     continue  # another task or process has just finished it
-                on_bytes(partial.offset)
-                await self._pull(ref, partial, credentials, on_bytes, what)
+                download.on_bytes(partial.offset)
+                await self._pull(download)
             finally:
                 await self._run(partial.close)
             return
-        on_bytes(blob.size)
+        download.on_bytes(partial.size or 0)
 
-    async def _pull(
-        self, ref: RegistryReference, partial: Partial, credentials: tuple[str, str] | None, on_bytes: OnBytes, what: str
-    ) -> None:
+    async def _pull(self, download: _Download) -> None:
         for _ in range(_MAX_ROUNDS):
             done = False
             async for attempt in self._retries():
                 with attempt:
-                    done = await self._attempt(ref, partial, credentials, on_bytes, what)
+                    done = await self._attempt(download)
             if done:
                 return
-        raise RegistryUnavailable(f"pulling {what}: the connection broke {_MAX_ROUNDS} times")
+        raise RegistryUnavailable(f"pulling {download.what}: the connection broke {_MAX_ROUNDS} times")
 
-    async def _attempt(
-        self, ref: RegistryReference, partial: Partial, credentials: tuple[str, str] | None, on_bytes: OnBytes, what: str
-    ) -> bool:
-        """Pull the rest of the blob. Returns False if the connection broke after some progress."""
+    async def _attempt(self, download: _Download) -> bool:
+        """Pull the rest of the content. Returns False if the connection broke after some progress."""
+        partial, what = download.partial, download.what
         start = partial.offset
-        login = Login(ref.host, ref.repository, credentials)
-        url = self._transport.url(ref.host, f"{ref.repository}/blobs/sha256:{partial.digest}")
         headers = {"Range": f"bytes={start}-"} if start else {}
         try:
-            if start < partial.size or not partial.size:
-                async with self._transport.request("GET", url, login, headers, what) as response:
-                    await self._receive(response, partial, on_bytes, what)
-            if partial.offset < partial.size:
-                raise RegistryUnavailable(f"pulling {what}: {ref.host} sent {partial.offset} of {partial.size} bytes")
+            if not partial.size or start < partial.size:
+                async with self._transport.request("GET", download.url, download.login, headers, what) as response:
+                    await self._receive(response, download)
+            if partial.size is not None and partial.offset < partial.size:
+                raise RegistryUnavailable(f"pulling {what}: {download.login.host} sent {partial.offset} of {partial.size} bytes")
             await self._run(partial.finish, what)
         except DigestMismatch:
-            on_bytes(-partial.offset)
+            download.on_bytes(-partial.offset)
             await self._run(partial.restart)
             if not start:
                 raise
@@ -167,34 +199,52 @@ class RegistryClient:
             return False
         return True
 
-    async def _receive(self, response: aiohttp.ClientResponse, partial: Partial, on_bytes: OnBytes, what: str) -> None:
+    async def _receive(self, response: aiohttp.ClientResponse, download: _Download) -> None:
+        partial, what = download.partial, download.what
         resumed = response.status == 206 and response.headers.get("Content-Range", "").startswith(f"bytes {partial.offset}-")
         if partial.offset and not resumed:
-            on_bytes(-partial.offset)
+            download.on_bytes(-partial.offset)
             await self._run(partial.restart)
             if response.status != 200:
                 raise RegistryUnavailable(f"pulling {what}: the registry cannot resume downloads, starting over")
-        left = partial.size - partial.offset
-        if response.content_length is not None and response.content_length != left:
-            raise DigestMismatch(f"pulling {what}: the registry announces {response.content_length} bytes, the manifest says {left}")
+        left = self._bytes_left(response, download)
         async with asyncio.timeout(60 + left / self._settings.min_rate):
-            buffer = bytearray()
+            chunks: list[bytes] = []
+            written_at = left
             try:
                 async for chunk in response.content.iter_any():
                     left -= len(chunk)
                     if left < 0:
-                        raise DigestMismatch(f"pulling {what}: the registry sends more than the {partial.size} bytes in the manifest")
-                    buffer += chunk
-                    if len(buffer) >= _BATCH:
-                        await self._write(partial, buffer, on_bytes)
+                        limit = "was announced or is allowed" if partial.size is None else f"the {partial.size} bytes in the manifest"
+                        raise DigestMismatch(f"pulling {what}: the registry sends more than {limit}")
+                    chunks.append(chunk)
+                    if written_at - left >= _BATCH:
+                        written_at = left
+                        await self._write(download, chunks)
             finally:
-                await self._write(partial, buffer, on_bytes)  # also when the connection breaks
+                await self._write(download, chunks)  # also when the connection breaks
 
-    async def _write(self, partial: Partial, buffer: bytearray, on_bytes: OnBytes) -> None:
-        data = bytes(buffer)
-        buffer.clear()
-        await self._run(partial.write, data)
-        on_bytes(len(data))
+    def _bytes_left(self, response: aiohttp.ClientResponse, download: _Download) -> int:
+        """The most that the response may contain."""
+        partial, announced = download.partial, response.content_length
+        if partial.size is None:
+            allowed = self._settings.limits.file - partial.offset
+            if announced is None:
+                return allowed
+            if download.on_size is not None:
+                download.on_size(partial.offset + announced)
+                download.on_size = None
+            return min(announced, allowed)
+        left = partial.size - partial.offset
+        if announced not in (None, left):
+            raise DigestMismatch(f"pulling {download.what}: the registry announces {announced} bytes, the manifest says {left}")
+        return left
+
+    async def _write(self, download: _Download, chunks: list[bytes]) -> None:
+        data = b"".join(chunks)
+        chunks.clear()
+        await self._run(download.partial.write, data)
+        download.on_bytes(len(data))
 
     async def _run(self, function: Callable[[*Ts], T], *args: *Ts) -> T:
-        return await asyncio.get_running_loop().run_in_executor(self._threads, function, *args)
+        return await to_the_end(self._threads, function, *args)

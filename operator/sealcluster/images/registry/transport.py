@@ -22,6 +22,7 @@ from sealcluster.images.registry.credentials import Challenge, parse_challenges
 from sealcluster.images.settings import ImageSettings
 
 _REDIRECTS = 5
+_READ_BUFFER = 1 << 20  # lets the next bytes arrive while a thread writes the last ones
 _MAX_TOKEN = 1 << 20
 _MAX_ERROR = 16 << 10
 _CODE = re.compile(rb'"code"\s*:\s*"([A-Z_]{1,40})"')
@@ -77,6 +78,7 @@ class Transport:
             self._sessions[allow_local] = aiohttp.ClientSession(
                 connector=aiohttp.TCPConnector(ssl=context, limit_per_host=8, socket_factory=None if allow_local else open_remote_socket),
                 timeout=timeout,
+                read_bufsize=_READ_BUFFER,
                 auto_decompress=False,  # digests refer to the stored bytes
                 cookie_jar=aiohttp.DummyCookieJar(),
                 headers={"User-Agent": "sealcluster", "Accept-Encoding": "identity"},

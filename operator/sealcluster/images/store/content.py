@@ -118,6 +118,15 @@ class ContentStore:
         else:
             path.replace(self.path(digest))
 
+    def put(self, data: bytes) -> str:
+        """Store and protect small content. Returns its digest (hex)."""
+        digest = hashlib.sha256(data).hexdigest()
+        if not self.hold(digest, len(data)):
+            with self.scratch() as scratch:
+                scratch.write_bytes(data)
+                self.place(scratch, digest, len(data))
+        return digest
+
     def ingest(self, source: BinaryIO, offset: int, size: int, digest: str, what: str) -> None:
         """Copy `size` bytes of a file into the store and verify them."""
         content = hashlib.sha256()

@@ -17,10 +17,11 @@ _CHUNK = 1 << 20
 class Partial:
     """One partial file, locked while it is open. Methods block on disk I/O only.
 
-    `source` names the origin of the content. Each origin has its own file, so that a slow one delays nobody else.
+    `source` names the origin of the content. Each origin has its own file, so that a slow one delays nobody else. `size` is None for a file of which
+    only the checksum is known.
     """
 
-    def __init__(self, store: ContentStore, digest: str, size: int, source: str) -> None:
+    def __init__(self, store: ContentStore, digest: str, size: int | None, source: str) -> None:
         self._store = store
         self.digest = digest
         self.size = size
@@ -51,7 +52,7 @@ class Partial:
         while data := file.read(_CHUNK):
             self._hash.update(data)
             self.offset += len(data)
-        if self.offset > self.size:
+        if self.size is not None and self.offset > self.size:
             self.restart()
 
     def _opened(self) -> BinaryIO:
@@ -77,10 +78,11 @@ class Partial:
     def finish(self, what: str) -> None:
         """Verify the content and move it into the store. Discards invalid content, so that the next attempt starts from the beginning."""
         found = self._hash.hexdigest()
-        if self.offset != self.size or found != self.digest:
+        if self.size not in (None, self.offset) or found != self.digest:
             self.restart()
-            raise DigestMismatch(f"pulling {what}: the content has digest sha256:{found}, the manifest says sha256:{self.digest}")
-        self._store.place(self._path, self.digest, self.size)
+            stated_by = "its checksum" if self.size is None else "the manifest"
+            raise DigestMismatch(f"pulling {what}: the content has digest sha256:{found}, {stated_by} says sha256:{self.digest}")
+        self._store.place(self._path, self.digest, self.offset)
 
     def close(self) -> None:
         """Close and unlock the file. The received data stay for the next attempt."""

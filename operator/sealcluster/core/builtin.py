@@ -1,0 +1,79 @@
+"""Built-in images, which SealCluster assembles from upstream's files: their names, and what one was built from. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass, field
+
+from sealcluster.api.images import BUILT_IN_PATTERN
+from sealcluster.core.images import ImageInfo
+
+KUBERNETES = "kubernetes"
+FLANNEL = "flannel"
+DEFAULT_NETWORK = "flannel:v0.28.11"
+"""The pod network that `run` gives a new cluster."""
+RECIPE = "sealcluster.io/recipe"
+"""Label of a built-in image with the revision of its recipe."""
+BUILT_FROM = "built-from.json"
+"""File at the root of an image that lists its inputs."""
+
+_BUILT_IN = re.compile(BUILT_IN_PATTERN)
+
+
+def is_built_in(ref: str) -> bool:
+    """Whether the reference is the short name of a built-in image. Its tag may still be no valid version."""
+    return _BUILT_IN.fullmatch(ref) is not None
+
+
+@dataclass(frozen=True, slots=True)
+class Input:
+    """A file or a container image that went into an image."""
+
+    name: str
+    version: str
+    source: str
+    """Upstream's address (``HOST/PATH``) or the reference of the container image, whichever mirror delivered it."""
+    digest: str
+    """``sha256:<hex>`` of the file, or of the container image's manifest for this architecture."""
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """How the image behind a built-in name is made."""
+
+    recipe: int = 0
+    """Revision of the recipe. 0: the newest."""
+    inputs: Mapping[str, str] = field(default_factory=dict)
+    """The digests that the inputs must have, by source. Empty: whatever upstream publishes."""
+    docker_hub: bool = False
+    """True if the name means an image on Docker Hub, because the cluster used it before there were built-in images."""
+
+
+def built_from(inputs: Iterable[Input]) -> bytes:
+    """The content of `BUILT_FROM`. It is part of the image's digest, so its form must never change."""
+    listed = [asdict(item) for item in sorted(inputs, key=lambda item: item.source)]
+    return json.dumps({"inputs": listed}, indent=1, sort_keys=True).encode() + b"\n"
+
+
+def inputs_of(image: ImageInfo) -> tuple[Input, ...]:
+    """What the image says it was built from; empty for images of other builders."""
+    try:
+        listed = json.loads(image.small_files.get(BUILT_FROM, ""))["inputs"]
+        return tuple(Input(*(str(item[key]) for key in ("name", "version", "source", "digest"))) for item in listed)
+    except (ValueError, TypeError, KeyError, RecursionError):
+        return ()
+
+
+def recipe_of(image: ImageInfo) -> int:
+    """Revision of the recipe that made the image; 0 if none did."""
+    text = image.labels.get(RECIPE, "")
+    return int(text) if re.fullmatch(r"[0-9]{1,6}", text) else 0
+
+
+def origin_of(image: ImageInfo, asked: Origin) -> Origin:
+    """How to get exactly this image again, which was resolved with `asked`."""
+    if asked.docker_hub or not recipe_of(image):
+        return asked
+    return Origin(recipe_of(image), {item.source: item.digest for item in inputs_of(image)})

@@ -1,0 +1,153 @@
+"""Pulls container images into the store, and lays them out as the `registry/` directory of a cluster image."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from sealcluster.core.builtin import Input
+from sealcluster.core.images import Part, RegistryTree
+from sealcluster.images.assembly.workshop import Workshop, in_order, together
+from sealcluster.images.errors import ImageCollision, ImageCorrupt, ImageNotFound, InvalidReference
+from sealcluster.images.manifest import (
+    MANIFEST_TYPES,
+    Descriptor,
+    Manifest,
+    check_platform,
+    is_index,
+    load_json,
+    parse_config,
+    parse_manifest,
+    select_platform,
+)
+from sealcluster.images.reference import RegistryReference, parse_reference
+
+_INDEX_DEPTH = 3
+_REPOSITORIES = "docker/registry/v2/repositories"
+
+
+@dataclass(frozen=True, slots=True)
+class Container:
+    """A container image for one architecture, whose manifests are in the store."""
+
+    ref: RegistryReference
+    manifest: Manifest
+    media_type: str
+    documents: tuple[Descriptor, ...]
+    """What hosts may ask for by digest: the indexes that a pinned reference leads through, and last the manifest."""
+
+    @property
+    def digest(self) -> str:
+        """Digest (hex) of the manifest."""
+        return self.documents[-1].digest
+
+    @property
+    def blobs(self) -> tuple[Descriptor, ...]:
+        """The configuration and the layers."""
+        return (self.manifest.config, *self.manifest.layers)
+
+    @property
+    def input(self) -> Input:
+        """The entry in the list of what an image was built from."""
+        return Input(self.ref.repository, self.ref.tag, str(self.ref), f"sha256:{self.digest}")
+
+
+def container_reference(text: str) -> RegistryReference:
+    """Parse the reference of a container image."""
+    ref = parse_reference(text)
+    if not isinstance(ref, RegistryReference):
+        raise InvalidReference(f"reading container image {text!a}: it must be in a registry", remedy="push it to one first")
+    return ref
+
+
+async def find_containers(shop: Workshop, references: Sequence[str], arch: str, pins: Mapping[str, str]) -> list[Container]:
+    """Return the images without pulling their layers. `pins`: the digests to take in place of what tags name now, by reference."""
+    refs = sorted({container_reference(text) for text in references}, key=str)
+    containers = await in_order(find_container(shop, ref, arch, pins.get(str(ref), "")) for ref in refs)
+    _refuse_collisions(containers)
+    return containers
+
+
+async def find_container(shop: Workshop, ref: RegistryReference, arch: str, pin: str = "") -> Container:
+    """Return one image without pulling its layers."""
+    wanted, what = pin or ref.tag_or_digest, str(ref)
+    documents: list[Descriptor] = []
+    for _ in range(_INDEX_DEPTH):
+        try:
+            digest, data = await shop.sources.manifest(ref, wanted, shop.auth)
+        except ImageNotFound as error:
+            if not pin:
+                raise
+            raise ImageNotFound(
+                f"pulling {what}: this cluster was built with {pin}, which the source does not have any more",
+                remedy="put that image into a mirror; or ask for another version or recipe in spec.images, which updates the hosts",
+            ) from error
+        document = load_json(data, f"the manifest of {what}")
+        if ref.digest or not is_index(document):
+            await shop.run(shop.store.put, data)
+            documents.append(Descriptor(digest, len(data)))
+        if not is_index(document):
+            manifest = parse_manifest(document, shop.limits, what)
+            return Container(ref, manifest, document.get("mediaType") or MANIFEST_TYPES[0], tuple(documents))
+        wanted = f"sha256:{select_platform(document, arch, what).digest}"
+    raise ImageCorrupt(f"pulling {what}: indexes are nested more than {_INDEX_DEPTH} levels deep")
+
+
+async def pull_containers(shop: Workshop, containers: Sequence[Container], arch: str) -> None:
+    """Pull the blobs that the store lacks, and check that the images are for this architecture."""
+    owners = {blob: container.ref for container in containers for blob in container.blobs}
+    missing = await shop.run(lambda: [blob for blob in owners if not shop.store.hold(blob.digest, blob.size)])
+    size = sum(blob.size for blob in missing)
+    shop.meter.expect_more(size)
+    await shop.run(shop.make_room, size)
+
+    async def pull(blob: Descriptor) -> None:
+        async with shop.downloads:
+            await shop.sources.blob(owners[blob], blob, shop.auth, shop.meter.add)
+
+    await together(pull(blob) for blob in missing)
+    for container in containers:
+        what = str(container.ref)
+        text = await shop.run(shop.store.path(container.manifest.config.digest).read_bytes)
+        check_platform(parse_config(load_json(text, f"the configuration of {what}"), what), arch, what)
+
+
+def registry_tree(containers: Sequence[Container]) -> RegistryTree:
+    """Return the content of `registry/`, in the order in which it is read from an image."""
+    blobs = {blob.digest: Part(blob.digest, blob.size) for c in containers for blob in (*c.blobs, *c.documents)}
+    links = dict(link for container in containers for link in _links(container))
+    tagged = {container.digest: container.media_type for container in containers if _has_tag(container)}
+    return RegistryTree(
+        tuple(blobs[digest] for digest in sorted(blobs)),
+        tuple(sorted(links.items(), key=lambda link: link[0].split("/"))),
+        tuple(sorted(tagged.items())),
+    )
+
+
+def _has_tag(container: Container) -> bool:
+    """Hosts never ask for the tag of a reference with a digest, and the tag may name something else by now."""
+    return not container.ref.digest
+
+
+def _links(container: Container) -> Iterator[tuple[str, str]]:
+    repository = f"{_REPOSITORIES}/{container.ref.repository}"
+    for blob in container.blobs:
+        yield f"{repository}/_layers/sha256/{blob.digest}/link", f"sha256:{blob.digest}"
+    for document in container.documents:
+        yield f"{repository}/_manifests/revisions/sha256/{document.digest}/link", f"sha256:{document.digest}"
+    if _has_tag(container):
+        tag = f"{repository}/_manifests/tags/{container.ref.tag}"
+        yield f"{tag}/current/link", f"sha256:{container.digest}"
+        yield f"{tag}/index/sha256/{container.digest}/link", f"sha256:{container.digest}"
+
+
+def _refuse_collisions(containers: Sequence[Container]) -> None:
+    seen: dict[tuple[str, str], Container] = {}
+    for container in filter(_has_tag, containers):
+        first = seen.setdefault((container.ref.repository, container.ref.tag), container)
+        if first.digest != container.digest:
+            raise ImageCollision(
+                f"packing {first.ref} and {container.ref}: they differ, but the cluster's registry knows both as "
+                f"{container.ref.repository}:{container.ref.tag}",
+                remedy="use only one of them, or name one by its digest (@sha256:…)",
+            )

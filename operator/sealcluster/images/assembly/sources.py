@@ -1,0 +1,129 @@
+"""Reaches the sources of a build, or their mirrors: files by their address (``HOST/PATH``), and container images by their reference."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from concurrent.futures import Executor
+from contextlib import contextmanager
+from dataclasses import replace
+
+from yarl import URL
+
+from sealcluster.core.errors import SealError
+from sealcluster.core.ports import PullAuth
+from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable
+from sealcluster.images.manifest import Descriptor
+from sealcluster.images.mirror import REMEDY, Server
+from sealcluster.images.reference import RegistryReference
+from sealcluster.images.registry.client import OnBytes, RegistryClient
+from sealcluster.images.registry.credentials import credentials_for
+from sealcluster.images.registry.transport import Login
+from sealcluster.images.settings import ImageSettings
+from sealcluster.images.store.content import ContentStore
+
+_CHECKSUM = re.compile(r"([0-9a-fA-F]{64})(?:[ \t]+\*?(\S+))?")
+
+
+class Sources:
+    """Downloads into one content store."""
+
+    def __init__(self, settings: ImageSettings, store: ContentStore, threads: Executor) -> None:
+        self.mirror = settings.mirror
+        # A client of its own: the addresses come from recipes and from the administrator, so what they may reach is not open to all references.
+        own = replace(settings, plain_http=settings.plain_http | set(self.mirror.plain_http), allow_local_addresses=True)
+        self._client = RegistryClient(own, store, threads)
+
+    async def close(self) -> None:
+        """Close all connections."""
+        await self._client.close()
+
+    async def read(self, address: str) -> bytes:
+        """Return a small file."""
+        url, login = self._place(address)
+        with self._explained_file(address):
+            return await self._client.read(url, login, address)
+
+    async def probe(self, address: str) -> None:
+        """Raise an error unless the file can be downloaded."""
+        url, login = self._place(address)
+        with self._explained_file(address):
+            await self._client.probe(url, login, address)
+
+    async def checksum(self, address: str, of: str) -> str:
+        """Return the SHA-256 (hex) that a file of checksums states for the file at the address `of`."""
+        text = (await self.read(address)).decode(errors="replace")
+        rows = [found for line in text.splitlines() if (found := _CHECKSUM.fullmatch(line.strip()))]
+        name = of.rpartition("/")[2]
+        for row in rows:
+            if (row[2] is None and len(rows) == 1) or (row[2] or "").rpartition("/")[2] == name:
+                return row[1].lower()
+        raise ImageCorrupt(
+            f"reading {address}: it contains no SHA-256 checksum of {name}",
+            remedy="check that no mirror or proxy answers with a page of its own",
+        )
+
+    async def download(self, address: str, digest: str, on_bytes: OnBytes, on_size: OnBytes) -> None:
+        """Download a file into the store and verify it. The caller's `Usage` must protect it."""
+        url, login = self._place(address)
+        with self._explained_file(address):
+            await self._client.file(url, login, digest, on_bytes, on_size, address)
+
+    async def manifest(self, ref: RegistryReference, tag_or_digest: str, auth: PullAuth) -> tuple[str, bytes]:
+        """Return the digest (hex) and content of a manifest or index."""
+        there, credentials = self._repository(ref, auth)
+        with self._explained(ref.registry):
+            return await self._client.manifest(there, tag_or_digest, credentials)
+
+    async def blob(self, ref: RegistryReference, blob: Descriptor, auth: PullAuth, on_bytes: OnBytes) -> None:
+        """Pull a blob into the store. The caller's `Usage` must protect it."""
+        there, credentials = self._repository(ref, auth)
+        with self._explained(ref.registry):
+            await self._client.blob(there, blob, credentials, on_bytes)
+
+    async def tags(self, ref: RegistryReference, auth: PullAuth) -> list[str]:
+        """Return the tags of the reference's repository."""
+        there, credentials = self._repository(ref, auth)
+        with self._explained(ref.registry):
+            return await self._client.tags(there, credentials)
+
+    def _place(self, address: str) -> tuple[URL, Login]:
+        host, _, path = address.partition("/")
+        server = self.mirror.server(host) or Server("https", host)
+        url = URL(f"{server.scheme}://{server.host}/{server.path}{path}", encoded=True)
+        return url, Login(server.host, server.path, server.credentials)
+
+    def _repository(self, ref: RegistryReference, auth: PullAuth) -> tuple[RegistryReference, tuple[str, str] | None]:
+        """A registry's API is always at /v2/, so the path of a mirror becomes the beginning of the repository's name."""
+        server = self.mirror.server(ref.registry)
+        if server is None:
+            return ref, credentials_for(auth.auths, ref)
+        there = replace(ref, registry=server.host, repository=server.path + ref.repository)
+        return there, server.credentials or credentials_for(auth.auths, there)
+
+    @contextmanager
+    def _explained_file(self, address: str) -> Iterator[None]:
+        try:
+            with self._explained(address.partition("/")[0]):
+                yield
+        except ImageNotFound as error:
+            raise ImageNotFound(error.message.replace("no such image", "no such file"), remedy=error.remedy) from None
+
+    @contextmanager
+    def _explained(self, host: str) -> Iterator[None]:
+        """Adds to errors what can be done about the source."""
+        try:
+            yield
+        except (RegistryUnavailable, ImageNotFound, ImageAuthFailed) as error:
+            error.remedy = self._remedy(error, host)
+            raise
+
+    def _remedy(self, error: SealError, host: str) -> str:
+        server = self.mirror.server(host)
+        if server is None and isinstance(error, RegistryUnavailable):
+            return f"if {host} cannot be reached from here, set a proxy, or {REMEDY}"
+        if server is None:
+            return error.remedy
+        if isinstance(error, ImageAuthFailed):
+            return f"put user and password into the mirror's URL: {server.scheme}://USER:PASSWORD@{server.host}"
+        return f"check that {server.host} delivers the content of {host}; to use another server, {REMEDY}"

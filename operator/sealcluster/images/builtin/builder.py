@@ -1,0 +1,190 @@
+"""Builds `kubernetes:vX.Y.Z` and `flannel:vX.Y.Z` by a recipe."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from contextlib import ExitStack
+from pathlib import Path
+
+from sealcluster.core.builtin import BUILT_FROM, KUBERNETES, RECIPE, Input, Origin, built_from
+from sealcluster.core.images import ImageInfo
+from sealcluster.core.view import ARCHITECTURES
+from sealcluster.images.assembly import image_file
+from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
+from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree
+from sealcluster.images.assembly.workshop import Workshop, in_order, together
+from sealcluster.images.builtin import releases
+from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
+from sealcluster.images.builtin.recipe import Download, Recipe, load_recipe
+from sealcluster.images.digest import hex_of
+from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageCorrupt, ImageNotFound
+from sealcluster.images.layers.archive import uncompressed
+from sealcluster.images.layers.decompress import Span
+from sealcluster.images.layers.tar_reader import TarReader
+from sealcluster.images.store import records
+from sealcluster.images.store.garbage_collector import Growth
+
+_NO_PROGRAMS = ("LICENSE", "README.md")
+_CHANGED = "put the original file into a mirror; or ask for another version or recipe in spec.images, which updates the hosts"
+
+
+async def built_in_image(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin, *, again: bool = False) -> ImageInfo:
+    """Return the image from the store, or else build it. `digest` is what a cluster recorded: no other image will do."""
+    if not again and (known := await known_image(shop, ref, arch, digest, origin)):
+        return known
+    info = await _Build(shop, load_recipe(origin.recipe), ref, arch, origin.inputs).run()
+    if digest not in ("", info.digest):
+        raise DigestMismatch(
+            f"building {ref}: recipe {origin.recipe} and the recorded inputs give {info.digest}, but this cluster uses {digest}",
+            remedy="run the SealCluster that built the image, or name an archive of it as mirror; report this as a bug",
+        )
+    await remember(shop, ref, arch, digest, origin, info)
+    return info
+
+
+async def known_image(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo | None:
+    """Return the image if the store has it. Releases never change, so no source is asked."""
+    return await shop.run(lambda: records.load_resolution(shop.store, _key(shop, ref, arch, digest, origin)))
+
+
+async def remember(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin, info: ImageInfo) -> None:
+    """Let `known_image` find this image for the same request, and for its digest."""
+
+    def save() -> None:
+        for meaning in {digest, info.digest}:
+            records.save_resolution(shop.store, _key(shop, ref, arch, meaning, origin), hex_of(info.digest))
+
+    await shop.run(save)
+
+
+def _key(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> str:
+    how = digest or f"{load_recipe(origin.recipe).fingerprint()} {shop.sources.mirror}"
+    return records.resolution_key(shop.store, f"built-in {ref} {how}", arch, None)
+
+
+class _Build:
+    """One build of a built-in image. `pins`: the digests that the inputs must have, by source."""
+
+    def __init__(self, shop: Workshop, recipe: Recipe, ref: str, arch: str, pins: Mapping[str, str]) -> None:
+        if arch not in ARCHITECTURES:
+            raise ArchMismatch(f"building {ref}: there is no image for {arch[:20]!a}, only for {' and '.join(ARCHITECTURES)}")
+        self._shop, self._recipe, self._ref, self._arch, self._pins = shop, recipe, ref, arch, pins
+        self._release = recipe.release(ref)
+        self._downloads = recipe.downloads(ref, arch)
+        self._inputs: list[Input] = []
+        self._labels = {"version": f"v{self._release}", RECIPE: str(recipe.revision)}
+        self._env: dict[str, str] = {}
+
+    async def run(self) -> ImageInfo:
+        """Build the image in the store."""
+        shop = self._shop
+        shop.meter.report("looking for the sources")
+        # Everything small comes first, so that a missing input is named before the large downloads begin.
+        try:
+            digests = await in_order(self._digest(download) for download in self._downloads)
+            containers = await self._containers()
+        except ImageNotFound as error:
+            if not self._pins:
+                await releases.refuse_unknown(shop, self._recipe, self._ref, self._arch, error)
+            raise
+        self._inputs += [Input(d.name, d.version, d.url, f"sha256:{digest}") for d, digest in zip(self._downloads, digests, strict=True)]
+        self._inputs += [container.input for container in containers]
+        programs: dict[str, Span] = {}
+        with ExitStack() as unpacked:
+
+            async def fetch(download: Download, digest: str) -> None:
+                await self._download(download, digest)
+                programs.update(await shop.run(self._programs, download, shop.store.path(digest), unpacked))
+
+            # Archives first: they are unpacked while the rest arrives.
+            files = sorted(zip(self._downloads, digests, strict=True), key=lambda pair: "" in pair[0].members)
+            await together([*(fetch(*pair) for pair in files), pull_containers(shop, containers, self._arch)])
+            return await assemble(shop, await shop.run(self._blueprint, containers, programs))
+
+    async def _digest(self, download: Download) -> str:
+        if download.url in self._pins:
+            return hex_of(self._pins[download.url])
+        return await self._shop.sources.checksum(download.checksum, download.url)
+
+    async def _containers(self) -> list[Container]:
+        named = self._recipe.containers(self._ref)
+        references = list(named.values())
+        if self._ref.startswith(f"{KUBERNETES}:"):
+            images = kubeadm_images(self._release, await self._constants())
+            references += images.references
+            self._env["sandboxImage"] = images.sandbox
+        else:
+            self._env.update(named)
+        return await find_containers(self._shop, references, self._arch, self._pins)
+
+    async def _constants(self) -> str:
+        """Upstream publishes no checksum of a source file. It only selects tags, and the image records its digest."""
+        address = constants_address(self._release)
+        data = await self._shop.sources.read(address)
+        digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
+        if self._pins.get(address, digest) != digest:
+            raise DigestMismatch(f"pulling {address}: it differs from the file that this cluster was built with", remedy=_CHANGED)
+        self._inputs.append(Input("kubeadm's list of images", self._release, address, digest))
+        return data.decode(errors="replace")
+
+    async def _download(self, download: Download, digest: str) -> None:
+        shop = self._shop
+        if await shop.run(lambda: shop.store.hold(digest) and shop.store.verify(digest)):
+            return
+        try:
+            async with shop.downloads:
+                await shop.sources.download(download.url, digest, shop.meter.add, shop.meter.expect_more)
+        except DigestMismatch as error:
+            if download.url in self._pins:
+                message = f"pulling {download.url}: it differs from the file that this cluster was built with (sha256:{digest})"
+                raise DigestMismatch(message, remedy=_CHANGED) from error
+            error.remedy = f"do not use this source until the file matches {download.checksum}; a mirror or proxy may have damaged it"
+            raise
+        await shop.run(shop.make_room, 0)
+
+    def _programs(self, download: Download, file: Path, unpacked: ExitStack) -> dict[str, Span]:
+        """The places of the download's programs, by their path in the image. Blocking."""
+        if "" in download.members:
+            return {download.members[""]: Span(file, 0, file.stat().st_size)}
+        shop = self._shop
+        tar = unpacked.enter_context(uncompressed(file, shop.store, shop.limits, download.url, Growth(shop.make_room)))
+        members = _members(tar, download.url, shop.limits.entries)
+        found: dict[str, Span] = {}
+        for member, path in download.members.items():
+            if member == "*":
+                found |= {f"{path}/{name}": span for name, span in members.items() if "/" not in name and name not in _NO_PROGRAMS}
+            elif member in members:
+                found[path] = members[member]
+            else:
+                raise ImageCorrupt(f"unpacking {download.url}: it contains no file {member}")
+        if not found:
+            raise ImageCorrupt(f"unpacking {download.url}: it contains no programs")
+        return found
+
+    def _blueprint(self, containers: list[Container], programs: Mapping[str, Span]) -> Blueprint:
+        own = self._recipe.files(self._ref)
+        settings = image_file.read_image_file(own.pop(image_file.NAME))
+        # Modes come from the path, because not every way to install a package keeps them.
+        files: dict[str, tuple[bytes | Path, int]] = {
+            path: (file, EXECUTABLE if path.startswith("scripts/") else PLAIN) for path, file in own.items()
+        }
+        files[BUILT_FROM] = built_from(self._inputs), PLAIN
+        labels, env = {**settings.labels, **self._labels}, {**settings.env, **self._env}
+        return Blueprint(self._ref, self._arch, labels, env, settings.cmd or (), files, registry_tree(containers), programs)
+
+
+def _members(tar: Path, what: str, limit: int) -> dict[str, Span]:
+    """The regular files of a tar, by path."""
+
+    def plain(name: str) -> str:
+        return "/".join(part for part in name.split("/") if part not in ("", "."))
+
+    members: dict[str, Span] = {}
+    with tar.open("rb") as file:
+        for entry in TarReader(file, 0, tar.stat().st_size, what, max_headers=limit):
+            if entry.kind == "file":
+                members[plain(entry.name)] = Span(tar, entry.offset, entry.size)
+            elif entry.kind == "hardlink" and plain(entry.target) in members:
+                members[plain(entry.name)] = members[plain(entry.target)]
+    return {name: span for name, span in members.items() if name.isprintable() and name not in ("", "..")}

@@ -1,0 +1,35 @@
+"""When `run` adds Flannel."""
+
+import pytest
+
+from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.input.pod_network import Network
+from sealcluster.cli.options import ClusterOptions
+from sealcluster.core.builtin import DEFAULT_NETWORK
+
+ROOT, APP = "kubernetes:v1.34.3", "registry.example/app:v1"
+
+
+def refs(images, network=None, before=None):
+    return [image["ref"] for image in build(ClusterOptions(images, masters="10.0.0.11", network=network), before)["spec"]["images"]]
+
+
+@pytest.mark.parametrize(
+    ("images", "network", "expected"),
+    [
+        ([ROOT], None, [ROOT, DEFAULT_NETWORK]),
+        ([ROOT], Network.NONE, [ROOT]),
+        ([ROOT, APP], None, [ROOT, APP]),
+        ([ROOT, APP], Network.FLANNEL, [ROOT, DEFAULT_NETWORK, APP]),
+        ([ROOT, "flannel:v0.29.0"], Network.FLANNEL, [ROOT, "flannel:v0.29.0"]),
+        ([f"labring/{ROOT}"], None, [f"labring/{ROOT}"]),
+    ],
+)
+def test_a_new_cluster(images, network, expected):
+    assert refs(images, network) == expected
+
+
+def test_an_existing_cluster_gets_flannel_only_when_asked():
+    before = build(ClusterOptions([ROOT], masters="10.0.0.11", network=Network.NONE), None)
+    assert refs(["kubernetes:v1.35.2"], before=before) == ["kubernetes:v1.35.2"]
+    assert refs([ROOT], Network.FLANNEL, before) == [ROOT, DEFAULT_NETWORK]

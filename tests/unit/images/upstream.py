@@ -1,0 +1,139 @@
+"""An in-process mirror with the layout of upstream's release sites. The addresses are written out here, not taken from the recipe."""
+
+from __future__ import annotations
+
+import gzip
+from collections.abc import Mapping
+
+from aiohttp import web
+
+from unit.images.builders import INDEX, MANIFEST, Image, files, index, sha
+from unit.images.registry_server import Registry
+
+ARCHITECTURES = ("amd64", "arm64")
+CONSTANTS = """package constants
+
+const (
+	// MinExternalEtcdVersion indicates minimum external etcd version which kubeadm supports
+	MinExternalEtcdVersion = "3.5.24-0"
+	DefaultEtcdVersion = "3.6.5-0"
+	CoreDNSVersion = "v1.12.1"
+	PauseVersion = "3.10.1"
+)
+
+var (
+	SupportedEtcdVersion = map[uint8]string{
+		33: "3.5.24-0",
+		34: "3.6.5-0",
+	}
+)
+"""
+
+
+class Upstream(Registry):
+    """Serves files at /HOST/PATH and container images at /v2/REGISTRY/REPOSITORY. The faults of `Registry` apply to both."""
+
+    def __init__(self, auth: str = "") -> None:
+        super().__init__(auth)
+        self.files: dict[str, bytes] = {}
+        self.tagged: dict[str, dict[str, tuple[str, bytes]]] = {}
+        """Media type and content of the manifests, by repository and then by tag or digest."""
+
+    @property
+    def url(self) -> str:
+        return f"http://{self.address}"
+
+    def routes(self, router: web.UrlDispatcher) -> None:
+        super().routes(router)
+        router.add_get("/{address:.+}", self._file)
+
+    def add_kubernetes(self, version: str) -> None:
+        """Publishes a release (`v1.34.3`) as the newest one, with everything that its image needs."""
+        minor = version.split(".")[1]
+        self.files["dl.k8s.io/release/stable.txt"] = self.files[f"dl.k8s.io/release/stable-1.{minor}.txt"] = version.encode()
+        self.files[f"raw.githubusercontent.com/kubernetes/kubernetes/{version}/cmd/kubeadm/app/constants/constants.go"] = CONSTANTS.encode()
+        runc = "github.com/opencontainers/runc/releases/download/v1.5.3/runc"
+        sums = []
+        for arch in ARCHITECTURES:
+            for name in ("kubeadm", "kubelet", "kubectl"):
+                self.add_file(f"dl.k8s.io/release/{version}/bin/linux/{arch}/{name}", self.program(name, version, arch))
+            self.files[f"{runc}.{arch}"] = self.program("runc", "", arch)
+            sums.append(f"{sha(self.files[f'{runc}.{arch}'])}  runc.{arch}\n")
+            self._add_archives(minor, arch)
+        signed = f"-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n{''.join(sums)}-----BEGIN PGP SIGNATURE-----\n"
+        self.files[f"{runc}.sha256sum"] = signed.encode()
+        components = [f"kube-{name}:{version}" for name in ("apiserver", "controller-manager", "scheduler", "proxy")]
+        for name in (*components, "coredns/coredns:v1.12.1", "pause:3.10.1", "etcd:3.6.5-0", "etcd:3.5.24-0"):
+            self.add_container(f"registry.k8s.io/{name}")
+        self.add_container("docker.io/library/haproxy:3.2.26-alpine")
+
+    def _add_archives(self, minor: str, arch: str) -> None:
+        containerd = "2.3.7" if int(minor) >= 30 else "1.7.32"
+        github = "github.com/{}/releases/download/v{}/".format
+        archives = {
+            github("containerd/containerd", containerd) + f"containerd-static-{containerd}-linux-{arch}.tar.gz": (
+                ".sha256sum",
+                ["bin/containerd-stress", "bin/ctr", "bin/containerd", "bin/containerd-shim-runc-v2"],
+            ),
+            github("kubernetes-sigs/cri-tools", f"1.{minor}.0") + f"crictl-v1.{minor}.0-linux-{arch}.tar.gz": (".sha256", ["crictl"]),
+            github("containernetworking/plugins", "1.9.1") + f"cni-plugins-linux-{arch}-v1.9.1.tgz": (
+                ".sha256",
+                ["./portmap", "./README.md", "./bridge", "./LICENSE"],
+            ),
+            github("distribution/distribution", "3.1.3") + f"registry_3.1.3_linux_{arch}.tar.gz": (".sha256", ["LICENSE", "registry"]),
+            f"get.helm.sh/helm-v3.22.1-linux-{arch}.tar.gz": (".sha256sum", [f"linux-{arch}/LICENSE", f"linux-{arch}/helm"]),
+        }
+        for address, (suffix, members) in archives.items():
+            content = files({member: self.program(member.rpartition("/")[2], "", arch) for member in members})
+            self.add_file(address, gzip.compress(content, 1, mtime=0), suffix)
+
+    def add_flannel(self, version: str = "v0.28.11") -> None:
+        self.add_container(f"ghcr.io/flannel-io/flannel:{version}")
+        self.add_container("ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1")
+
+    def program(self, name: str, version: str, arch: str) -> bytes:
+        return f"\x7fELF\0 {name} {version} {arch}".encode()
+
+    def add_file(self, address: str, data: bytes, suffix: str = ".sha256") -> None:
+        """Publishes a file with its checksum, which is bare or followed by the name, as upstream's are."""
+        self.files[address] = data
+        name = f"  {address.rpartition('/')[2]}\n" if suffix == ".sha256sum" else ""
+        self.files[address + suffix] = f"{sha(data)}{name}".encode()
+
+    def add_container(self, ref: str, content: Mapping[str, str] | None = None) -> str:
+        """Publishes an image for both architectures, and returns the digest of its index."""
+        repository, _, tag = ref.rpartition(":")
+        images = [
+            Image([files({"arch": arch, **(content or {"name": ref})})], labels={}, env=(), arch=arch, compression="")
+            for arch in ARCHITECTURES
+        ]
+        return self.add_images(repository, tag, images)
+
+    def add_images(self, repository: str, tag: str, images: list[Image]) -> str:
+        manifests = self.tagged.setdefault(repository, {})
+        for image in images:
+            self.blobs |= image.blobs()
+            manifests[f"sha256:{sha(image.manifest())}"] = MANIFEST, image.manifest()
+        digest = f"sha256:{sha(index(images))}"
+        manifests[tag] = manifests[digest] = INDEX, index(images)
+        return digest
+
+    async def _manifest(self, request: web.Request) -> web.Response:
+        self.manifests = self.tagged.get(request.match_info["repository"], {})
+        return await super()._manifest(request)
+
+    async def _tags(self, request: web.Request) -> web.Response:
+        self.manifests = self.tagged.get(request.match_info["repository"], {})
+        return await super()._tags(request)
+
+    async def _file(self, request: web.Request) -> web.StreamResponse:
+        self.requests["file"] += 1
+        if (refusal := self._refusal(request)) is not None:
+            return refusal
+        data = self.files.get(request.match_info["address"])
+        if data is None:
+            return web.Response(status=404)
+        if request.headers.get("Range") == "bytes=0-0":
+            return web.Response(status=206, body=data[:1])
+        self.blobs[sha(data)] = data
+        return await self._content(request, sha(data))
