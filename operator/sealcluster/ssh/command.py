@@ -3,6 +3,9 @@
 The script is an argument of `/bin/sh -c`, so it must not contain secrets; standard input stays free for its data. A random mark
 separates the output of shell start-up files from the script's own output. sudo gets a password only after it prints our own prompt,
 and only once. So a wrong password costs one attempt, and data are never sent as a password.
+
+The login shell may be tcsh or fish, which read quotes in their own ways. So the script travels as a format of `printf`, without any
+character that one of them treats specially between single quotes.
 """
 
 from __future__ import annotations
@@ -14,12 +17,20 @@ from sealcluster.core.ports import Credentials
 
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
+_ESCAPES = {code: f"\\{code:03o}" for code in (*range(1, 32), *b"!%'\\", *range(127, 256))} | {9: "\\t", 10: "\\n"}
+_RUN = 'eval "shift; $(printf "$1")"'
+
 
 def quote(value: str) -> str:
     """Quote a value as one word for a POSIX shell. NUL characters cannot be quoted."""
     if "\0" in value:
         raise ValueError("quoting for a shell: the value contains a NUL character")
     return "'" + value.replace("'", "'\\''") + "'"
+
+
+def _for_any_shell(script: str) -> str:
+    """A command that runs the script with /bin/sh. POSIX shells, tcsh and fish all read it alike."""
+    return f"/bin/sh -c {quote(_RUN)} sh {quote(script.encode().decode('latin-1').translate(_ESCAPES))}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,9 +76,10 @@ def compose(script: str, become: Become, *, terminal: bool = False, size: int | 
         if size is not None:
             body = f"head -c {size} | /bin/sh -c {quote(body)}"
         body = f"stty raw -echo && printf '\\n!!{nonce}\\n'\n{body}"
-    line = f"/bin/sh -c {quote(body)}"
+    line = _for_any_shell(body)
     if become.sudo:
-        line = (f"sudo -S -p '??{nonce}' -- " if asks else "sudo -n -- ") + line
+        sudo = f"sudo -S -p '??{nonce}'" if asks else "sudo -n"
+        line = f"env LC_ALL=C {sudo} -- {line}"  # its refusal for want of a terminal is only recognised in English
     return Command(
         f"exec {line}",
         f"@@{nonce}".encode(),
