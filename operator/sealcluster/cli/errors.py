@@ -6,6 +6,7 @@ import errno
 import logging
 import re
 import sys
+from collections.abc import Sequence
 from typing import Any
 
 import typer
@@ -109,6 +110,7 @@ _CLI_TERMS = (
     (re.compile(r"in the operator's setting SEALCLUSTER_MIRROR"), "with --mirror URL"),
     (re.compile(r"in the operator's settings"), "with --insecure-registry HOST:PORT"),
     (re.compile(r"to the operator's extra CA certificates"), "with --registry-ca FILE"),
+    (re.compile(r"in status\.lastFailure"), "with `sealcluster logs`"),
 )
 """Parts of remedies that are written for users of the operator, and the same for the command line."""
 
@@ -120,8 +122,23 @@ def cli_remedy(remedy: str) -> str:
     return remedy
 
 
-def print_message(text: str, remedy: str = "") -> None:
-    """Prints a message to standard error, without secrets. The remedy gets a line of its own."""
+_GOES_ON = re.compile(
+    r"(?:^|(?<=\.) )(?:SealCluster (?:retries|keeps retrying|resets the host and retries)|When the cause is gone, )[^.]*\."
+    r"|; the step is retried by itself"
+)
+"""What remedies say about the operator, which never stops."""
+
+
+def remedy_after_stop(remedy: str) -> str:
+    """Rewrites a remedy for a command that has ended: nothing is retried until somebody runs it again."""
+    rest = _GOES_ON.sub("", remedy)
+    return remedy if rest == remedy else f"{rest.rstrip('.')}. Nothing is retried until you run the command again."
+
+
+def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> None:
+    """Prints a message to standard error, without secrets. The `output` of a failed step and the remedy follow it."""
     typer.echo(f"sealcluster: {log_files.redact(text)}", err=True, file=sys.stderr)
+    for line in output:
+        typer.echo(f"    {log_files.redact(line)}", err=True, file=sys.stderr)
     if remedy:
         typer.echo(f"  remedy: {log_files.redact(cli_remedy(remedy))}", err=True, file=sys.stderr)

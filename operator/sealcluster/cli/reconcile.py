@@ -11,9 +11,10 @@ from sealcluster.api import RESTORE_ANNOTATION, InvalidSealCluster, SealCluster,
 from sealcluster.api.conditions import ConditionType
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
-from sealcluster.cli.errors import print_message
+from sealcluster.cli.errors import print_message, remedy_after_stop
 from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
+from sealcluster.cli.output.report_changes import last_output
 from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
@@ -30,6 +31,8 @@ STATUS_INTERVAL = 1.0
 """Minimum seconds between two records of the status while a command works. `sealcluster ui` shows them."""
 PREFLIGHT_INTERVAL = 10.0
 """The same for the preflight report, which is made of thousands of checks in a large cluster."""
+LAST_LINES = 20
+"""Lines of a failed step's output with which a command ends."""
 
 
 def apply_request(context: Context, command: str, request: Request, wait: WaitOptions, output: Format) -> None:
@@ -188,15 +191,15 @@ def _store_preflight(records: Records, report: Report) -> None:
     records.store_preflight(dumps(all_checks(report.view), report.view.now))
 
 
-def _why_stopped(report: Report) -> tuple[str, str]:
-    """Returns the message and the remedy for a command that ended before the cluster was Ready."""
+def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
+    """Returns the message, the remedy and the failed step's last lines for a command that ended before the cluster was Ready."""
     for error in immutable_changes(report):
-        return f"stopped: {error}", "apply the manifest without this change"
+        return f"stopped: {error}", "apply the manifest without this change", []
     if report.assessment.paused:
-        return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again"
+        return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
     first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)
     if first is None:
-        return f"stopped: {report.conditions[ConditionType.READY].message}", "run `sealcluster status` to see what"
+        return f"stopped: {report.conditions[ConditionType.READY].message}", "run `sealcluster status` to see what", []
     more = sum(p.terminal for p in report.problems) - 1
     others = f" (and {more} more problem{'s' if more != 1 else ''}: see `sealcluster status`)" if more else ""
-    return f"stopped: {first.message}{others}", first.remedy
+    return f"stopped: {first.message}{others}", remedy_after_stop(first.remedy), last_output(report, first, LAST_LINES)

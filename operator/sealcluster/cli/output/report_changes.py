@@ -79,7 +79,7 @@ class ReportChanges:
                 found.append(Line("problem", text, "red" if problem.terminal else "yellow"))
                 if problem.remedy:
                     found.append(Line("problem", f"  remedy: {cli_remedy(problem.remedy)}"))
-                found += [Line("problem", f"    {line}", "dim") for line in _last_output(report, problem)]
+                found += [Line("problem", f"    {line}", "dim") for line in last_output(report, problem, OUTPUT_LINES)]
         self._problems = current
         return found
 
@@ -101,10 +101,10 @@ def waiting_for(report: Report) -> str:
     return "" if report.ready or report.released else report.conditions[ConditionType.READY].message
 
 
-def _last_output(report: Report, problem: Problem) -> list[str]:
+def last_output(report: Report, problem: Problem, count: int) -> list[str]:
     """Returns the last lines that the failed step printed."""
     failure = next((f for f in report.view.failures.values() if f.problem == problem), None)
-    return failure.output.rstrip().splitlines()[-OUTPUT_LINES:] if failure else []
+    return failure.output.rstrip().splitlines()[-count:] if failure else []
 
 
 def _trusted_on_first_use(report: Report, host: HostView) -> bool:
