@@ -99,6 +99,7 @@ class Reason(StrEnum):
     DISTRIBUTION_FAILED = "DistributionFailed"
     CONTAINER_IMAGE_PULL_FAILED = "ContainerImagePullFailed"
     SCRIPT_FAILED = "ScriptFailed"
+    HOST_CHANGE_FAILED = "HostChangeFailed"
     REGISTRY_FAILED = "RegistryFailed"
 
     # ControlPlaneInitialized

@@ -87,8 +87,11 @@ class Environment:
 class Shell(Protocol):
     """A host as `exec` and `logs` use it."""
 
-    async def command(self, text: str, *, within: float, on_line: Callable[[str], None]) -> int:
-        """Runs a shell text as root for at most `within` seconds and returns its exit code. Passes on each line of both output streams."""
+    async def command(self, text: str, *, within: float, on_line: Callable[[str], None], data_mark: str = "") -> int:
+        """Runs a shell text as root for at most `within` seconds and returns its exit code. Passes on each line of both output streams.
+
+        The login's secrets are masked, except in lines that begin with `data_mark`.
+        """
         ...
 
 

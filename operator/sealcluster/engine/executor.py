@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, StateConflict, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
@@ -19,7 +20,6 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.state_store import StateStore
 
-NO_SPACE = "no space left on device"
 SENDS_PER_HOST = 2
 FENCE = "fence"
 """Journal step that only shows a host our fencing number."""
@@ -131,7 +131,7 @@ class Executor:
 
     async def hold(self, host: str) -> HostFacts | None:
         """Show the host our fencing number, so that no older operator can start anything there, then observe it."""
-        await self.run(host, fence_job(self._state_store.state.fence), reason="ScriptFailed")
+        await self.run(host, fence_job(self._state_store.state.fence), reason=Reason.HOST_CHANGE_FAILED)
         await self._observer.observe(host)
         return self._observer.facts.get(host)
 
@@ -203,7 +203,7 @@ def decisive_line(log: str) -> str:
 
 
 def _failed(host: str, job: Job, result: JobResult, reason: str) -> JobFailed:
-    if NO_SPACE in result.log.lower():  # containerd writes it small, the C library large
+    if result.disk_full:
         return JobFailed(
             f"running {job.step} on {host}: the disk is full", reason="DiskFull", host=host, step=job.step,
             exit_code=result.rc, output=result.log, unit=result.unit, unit_log=result.unit_log,

@@ -18,7 +18,7 @@ from sealcluster.host.scripts import Layout, nonce
 from sealcluster.ssh.channel import Clock
 from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.pool import Pool
-from sealcluster.ssh.redact import decode_printable
+from sealcluster.ssh.redact import decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
 
 FACTS_TIMEOUT = 45.0
@@ -76,15 +76,16 @@ class SshHost:
         """Start this attempt of the job, or re-attach to it, and wait until it ends."""
         return await self._jobs.run(JobAttempt(self._name, job, attempt, fence))
 
-    async def command(self, text: str, *, within: float, on_line: Callable[[str], None]) -> int:
+    async def command(self, text: str, *, within: float, on_line: Callable[[str], None], data_mark: str = "") -> int:
         """Run a user's shell command as root and return its exit code. `on_line` gets each line of stdout and stderr as it is printed.
 
         The command text is sent on standard input, so it does not show in process lists. After `within` seconds this call gives up;
-        the command itself keeps running.
+        the command itself keeps running. Lines that begin with `data_mark` are for a parser, and are not masked.
         """
 
         def take(line: str) -> None:
-            on_line(self._connection.redact(decode_printable(line.encode())))
+            text = decode_log(line.encode())
+            on_line(text if data_mark and text.startswith(data_mark) else self._connection.redact(text))
 
         output = await self._connection.execute(COMMAND, text.encode(), within=within, doing="running a command", on_line=take)
         if output.stdout:

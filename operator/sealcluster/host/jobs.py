@@ -15,10 +15,10 @@ from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, Value, is_repeatable, secrets_of, unit_of
 from sealcluster.core.ports import Fence
 from sealcluster.host.operations import SHARED, JobFiles, recipe
-from sealcluster.host.output import owned_by_another_cluster, sections, text, unclaimed
+from sealcluster.host.output import owned_by_another_cluster, sections, unclaimed
 from sealcluster.host.scripts import STRICT, Layout, assemble, nonce, program
 from sealcluster.ssh.connection import Connection
-from sealcluster.ssh.redact import Redactor, decode_printable
+from sealcluster.ssh.redact import Redactor, decode_log, decode_printable
 
 WORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:@+-]*")
 """Allowed form of step names, digests and cluster ids: they are single words in the journal."""
@@ -119,8 +119,7 @@ class JobRunner:
             deadline = None
             result = self._parse(attempt, answer)
             if result is not None:
-                log, unit_log = (_masked(redact, content) for content in (result.log, result.unit_log))
-                return replace(result, log=log, output=redact(result.output), unit_log=unit_log)
+                return masked(result, redact)
 
     async def _follow(self, attempt: JobAttempt, archive: bytes) -> dict[str, bytes]:
         mark = nonce()
@@ -164,9 +163,10 @@ class JobRunner:
             match kind:
                 case "rc":
                     output = decode_printable(answer["out"])
-                    unit_log = text(answer.get("unit", b""))
+                    unit_log = decode_log(answer.get("unit", b"")).strip("\n")
                     unit = unit_of(attempt.job.op) if unit_log else ""
-                    return JobResult(int(words[0]), text(answer["log"]), output, float(words[1]), unit, unit_log)
+                    log = decode_log(answer["log"]).strip("\n")
+                    return JobResult(int(words[0]), log, output, float(words[1]), unit, unit_log)
                 case "running":
                     return None
                 case "other":
@@ -188,10 +188,16 @@ class JobRunner:
                 case "busy":
                     raise TransientError(f"running {step} on host {host}: another job is starting there", host=host, step=step)
                 case "refused":
-                    raise storage_error(host, step, self._connection.redact(" ".join(words)))
+                    raise storage_error(host, step, " ".join(words), self._connection.redact)
                 case _:
                     continue
         raise TransientError(f"running {step} on host {host}: the answer does not mention the job", host=host, step=step)
+
+
+def masked(result: JobResult, redact: Redactor) -> JobResult:
+    """The result without secrets in its logs. `output` is for parsers and stays as it is: no script writes a secret there."""
+    full = "no space left on device" in result.log.lower()  # containerd writes it small, the C library large
+    return replace(result, log=_masked(redact, result.log), unit_log=_masked(redact, result.unit_log), disk_full=full)
 
 
 def _masked(redact: Redactor, log: str) -> str:
@@ -199,11 +205,11 @@ def _masked(redact: Redactor, log: str) -> str:
     return redact(log) if rest == log else CUT + redact(rest, cut=True)
 
 
-def storage_error(host: str, step: str, output: str) -> TransientError:
+def storage_error(host: str, step: str, output: str, redact: Redactor) -> TransientError:
     """The host could not store the job's files."""
     full = "No space left" in output or "100%" in output or "Disk quota" in output
     return TransientError(
-        f"running {step} on host {host}: {output}",
+        f"running {step} on host {host}: {redact(output)}",
         reason="DiskFull" if full else None,
         host=host,
         step=step,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.images import image_set
 from sealcluster.core.ops import Claim as ClaimOp
@@ -79,7 +80,7 @@ class Claim(Phase):
         await context.executor.run(
             host.name,
             Job(CLAIMED, digest(cluster, host.name), ClaimOp(cluster, host.name, ports=reserved_ports(view)), timeout=60),
-            reason="ScriptFailed",
+            reason=Reason.HOST_CHANGE_FAILED,
         )
 
 

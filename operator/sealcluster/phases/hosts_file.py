@@ -6,6 +6,7 @@ answer, the name points to that.
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import Job, WriteHosts
 from sealcluster.core.plan import Action, ActionType, PhasePlan
@@ -40,4 +41,4 @@ class HostsFile(Phase):
         """Write the block."""
         entries = hosts_entries(view, view.hosts[action.host])
         job = Job(HOSTS_JOB, digest(hosts_block(entries)), WriteHosts(entries), timeout=60)
-        await context.executor.run(action.host, job, reason="ScriptFailed")
+        await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED)

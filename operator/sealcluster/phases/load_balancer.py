@@ -64,13 +64,15 @@ class LoadBalancer(Phase):
         if action.type is CONNECT:
             server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
             await context.executor.run(
-                host.name, Job("connect-kubelet", digest(server), ConnectKubelet(server), timeout=60), reason="ScriptFailed"
+                host.name, Job("connect-kubelet", digest(server), ConnectKubelet(server), timeout=60), reason=Reason.HOST_CHANGE_FAILED
             )
             return
         files = balancer_files(view, host)
         remove = tuple(f"{MANIFESTS}/{m}" for m in other_manifests(view, host))
         identity = digest(*(part for f in files for part in (f.path, f.content)), *remove)
-        await context.executor.run(host.name, Job("load-balancer", identity, PutFiles(files, remove), timeout=60), reason="ScriptFailed")
+        await context.executor.run(
+            host.name, Job("load-balancer", identity, PutFiles(files, remove), timeout=60), reason=Reason.HOST_CHANGE_FAILED
+        )
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether every load balancer answers. Only its own worker can tell. Those of workers in maintenance do not matter."""

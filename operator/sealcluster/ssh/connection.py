@@ -17,7 +17,7 @@ from sealcluster.ssh.channel import STDERR_LIMIT, Channel, Clock, TooMuchOutput
 from sealcluster.ssh.command import PATH, Become, Command, compose
 from sealcluster.ssh.errors import LINK_ERRORS, connection_lost, no_shell, output_limit_exceeded, sudo_refused, unreachable
 from sealcluster.ssh.link import Link
-from sealcluster.ssh.redact import Redactor, decode_printable
+from sealcluster.ssh.redact import Redactor, decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
 
 INPUT_BLOCK = 255 << 10
@@ -128,7 +128,7 @@ class Connection:
     def stderr_of(self, channel: Channel) -> str:
         """The end of the command's standard error, without secrets."""
         stderr = bytes(channel.stderr[-STDERR_LIMIT:])
-        return self.redact(decode_printable(_PROMPT.sub(b"", stderr)), cut=len(stderr) == STDERR_LIMIT)
+        return self.redact(decode_log(_PROMPT.sub(b"", stderr)), cut=len(stderr) == STDERR_LIMIT)
 
     def require_started(self, channel: Channel, doing: str) -> None:
         """Raise an error if the script never started: sudo refused, no usable shell, or connection lost."""
@@ -136,7 +136,7 @@ class Connection:
             return
         if channel.rc is None:
             raise connection_lost(self.name, doing)
-        output = (self.stderr_of(channel).strip() or self.redact(decode_printable(channel.noise())).strip())[-2000:]
+        output = (self.stderr_of(channel).strip() or self.redact(decode_log(channel.noise())).strip())[-2000:]
         if self._become.sudo:
             raise sudo_refused(self.name, self._user, channel.rc, output)
         raise no_shell(self.name, self._user, channel.rc, output)

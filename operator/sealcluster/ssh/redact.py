@@ -1,6 +1,7 @@
 """Masks secrets in logs, errors and job results, and makes the output of hosts printable.
 
-Escaping control characters keeps a host's escape sequences out of terminals, logs and status.
+Escaping control characters keeps a host's escape sequences out of terminals, logs and status. Masking is for people: a secret may be
+an ordinary word, so whatever is parsed must be read before it is masked.
 """
 
 from __future__ import annotations
@@ -18,6 +19,15 @@ _TABLE = _CONTROL | _DIRECTION
 def decode_printable(content: bytes) -> str:
     """Decode any bytes to text. Escapes control characters except line breaks and tabs."""
     return content.decode(errors="backslashreplace").replace("\r\n", "\n").translate(_TABLE)
+
+
+_COLOURS = re.compile(rb"\x1b\[[0-9;:]*[mK]|\x1b\(B")
+"""What scripts print to colour their text. `tput sgr0` also selects the character set, and grep also erases the line's rest."""
+
+
+def decode_log(content: bytes) -> str:
+    """`decode_printable` for what people read: without colour codes. They go before masking, because one may split a secret."""
+    return decode_printable(_COLOURS.sub(b"", content))
 
 
 MASK = "***"

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import hashlib
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
@@ -14,6 +13,7 @@ from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
 from sealcluster.engine.executor import FENCE
+from sealcluster.host.jobs import masked
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
@@ -138,10 +138,10 @@ class ModelHost:
         return self._redacted(job, run.result)
 
     def _redacted(self, job: Job, result: JobResult) -> JobResult:
-        """Mask secrets in the output, as the real adapter does."""
+        """Mask secrets in the logs, as the real adapter does."""
         c = self.target.credentials
         redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password)).plus(secrets_of(job.op))
-        return replace(result, log=redact(result.log), output=redact(result.output))
+        return masked(result, redact)
 
     def _start(self, machine: Machine, job: Job, attempt: int, fence: Fence) -> JobRun:
         if machine.owner is not None or not isinstance(job.op, Claim):

@@ -41,7 +41,7 @@ class ModelShell:
     def __init__(self, host, failing):
         self.host, self.failing = host, failing
 
-    async def command(self, text, *, within, on_line):
+    async def command(self, text, *, within, on_line, data_mark=""):
         on_line(f"ran {text}")
         on_line("done")
         return self.failing.get(self.host, 0)

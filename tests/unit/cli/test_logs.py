@@ -261,7 +261,7 @@ class Telling:
     def __init__(self, said):
         self.said = said
 
-    async def command(self, text, *, within, on_line):
+    async def command(self, text, *, within, on_line, data_mark=""):
         for mark in re.findall("=[0-9a-f]{16}", text)[:1]:
             on_line(f"{mark} d 9 init 1 running")
         on_line(self.said)

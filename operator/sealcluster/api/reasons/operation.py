@@ -25,6 +25,12 @@ OPERATION: Mapping[Reason, Entry] = {
         "A script of the image failed on the host.",
         "Read the script's last lines in status.lastFailure. SealCluster retries.",
     ),
+    Reason.HOST_CHANGE_FAILED: for_host(
+        C.PREFLIGHT_PASSED,
+        TRANSIENT,
+        "SealCluster could not change the host: its own records, the hostname, /etc/hosts, or the files of a worker's load balancer.",
+        "Check that the file or service that the message names can be changed on the host. SealCluster retries.",
+    ),
     Reason.REGISTRY_FAILED: for_cluster(
         C.REGISTRY_AVAILABLE,
         TRANSIENT,

@@ -50,7 +50,7 @@ async def follow_job_logs(context: Context, records: Records, cluster: SealClust
         reported = ""
         while True:
             try:
-                await shell.command(follower.next_script(), within=READ_TIMEOUT, on_line=follower.read_line)
+                await shell.command(follower.next_script(), within=READ_TIMEOUT, on_line=follower.read_line, data_mark=follower.mark)
                 follower.finish()
                 reported = ""
             except SealError as error:

@@ -27,9 +27,11 @@ class JobResult:
     log: str = ""
     """Last lines of the log."""
     output: str = ""
-    """Data that the operation returns (see `GenerateCSRs`)."""
+    """Data that the operation returns (see `GenerateCSRs`). Unlike the logs, it is not masked."""
     seconds: float = 0.0
     unit: str = ""
     """Systemd unit whose log may explain the failure; empty: none."""
     unit_log: str = ""
     """Last lines of the unit's log, if the job failed."""
+    disk_full: bool = False
+    """True if the log tells of a full disk."""
