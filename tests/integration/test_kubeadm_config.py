@@ -12,6 +12,7 @@ import yaml
 from integration.kubeadm_control_plane import ControlPlane
 from sealab.gobuild import binary
 from sealab.versions import KUBERNETES, PREVIOUS
+from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
 from sealcluster.core.ops import DISCOVERY_FILE
 from sealcluster.core.ports import PKI, NodeIdentity
 from sealcluster.pki.bundle import create_pki
@@ -149,8 +150,6 @@ class Master:
             (self.root / f"pki/{leaf.name}.crt").write_text(pem)
             return
         path = self.root / leaf.name
-        from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
-
         settings = ["-v", f"ca={one_line(ca_pem)}", "-v", f"certificate={one_line(pem)}"]
         texts = {run(*awk, *settings, COMPLETE_AWK, input=path.read_text()).stdout for awk in AWKS}
         assert len(texts) == 1

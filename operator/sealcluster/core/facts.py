@@ -146,7 +146,14 @@ class HostFacts:
     """By path: ``/``, ``/var/lib``."""
     addresses: frozenset[str] = frozenset()
     routes: tuple[str, ...] = ()
-    """Destinations in CIDR notation, without the default route."""
+    """Destinations in CIDR notation, of all routing tables, without default routes."""
+    swap_mib: int = 0
+    noexec: tuple[str, ...] = ()
+    """Directories for the cluster's programs that are on a file system mounted with noexec."""
+    occupied: tuple[str, ...] = ()
+    """One entry of each data directory (etcd's, containerd's, a disk for the kubelet) that is not empty."""
+    dns_before_hosts_file: bool = False
+    """True if the C library asks DNS before it reads /etc/hosts."""
     listening: frozenset[int] = frozenset()
     """TCP ports in use."""
     holders: Mapping[int, str] = field(default_factory=dict)
@@ -176,9 +183,13 @@ class HostFacts:
     """Running and interrupted jobs, by step."""
     parts: frozenset[str] = frozenset()
     """SHA-256 (hex) of the content parts in the host's store."""
+    moved_tags: Mapping[str, str] = field(default_factory=dict)
+    """Tags (``repository:tag``) in this host's registry that have named another container image before, with their digests."""
     files: Mapping[str, ManagedFile] = field(default_factory=dict)
     hosts_block: str | None = None
     """Text between our markers in /etc/hosts; None: no block."""
+    hosts_overridden: bool = False
+    """True if another line of /etc/hosts gives a name of our block another address."""
     units: Mapping[str, str] = field(default_factory=dict)
     """ActiveState of the requested units (``active``, ``inactive``, ``failed``, …). Units that do not exist are absent."""
     manifests: frozenset[str] = frozenset()

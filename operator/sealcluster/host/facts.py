@@ -16,8 +16,8 @@ from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
 
 TOOLS = (
-    "awk bash base64 chmod cmp cp cut df flock grep gzip head ip iptables kill ln mkdir mkfifo modprobe mount mv nproc nsenter"
-    " readlink rm sed setsid sha256sum sleep sync systemctl systemd-run tail tar tr umount uname xargs"
+    "awk bash base64 chmod cmp conntrack cp cut df find flock grep gzip head ip iptables kill ln losetup mkdir mkfifo modprobe mount"
+    " mv nproc nsenter readlink rm sed setsid sha256sum sleep sync systemctl systemd-run tail tar tr umount uname xargs"
 )
 """Commands that our scripts and kubeadm's preflight checks need on every host."""
 
@@ -85,7 +85,11 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         tools_missing=frozenset(lines("tools")),
         disks=linux.disks(lines("disks")),
         addresses=linux.addresses(lines("addresses")),
-        routes=linux.routes(lines("routes")),
+        routes=linux.routes(lines("routes"), lines("route-tables")),
+        swap_mib=linux.integer(texts.get("swap", "")) // 1024,
+        noexec=tuple(printable(line, MAX_LINE) for line in lines("noexec")[:MAX_LEFTOVERS]),
+        occupied=tuple(printable(line, MAX_LINE) for line in lines("occupied")[:MAX_LEFTOVERS]),
+        dns_before_hosts_file=linux.dns_before_hosts_file(texts.get("name-sources", "")),
         listening=linux.ports(lines("listening")),
         holders={port: printable(holder, MAX_LINE) for port, holder in linux.holders(lines("holders")).items()},
         answers=answers,
@@ -101,8 +105,10 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         journal=journal,
         jobs=jobs,
         parts=frozenset(name for name in lines("parts") if host_records.is_digest(name)),
+        moved_tags=host_records.moved_tags(lines("moved-tags")),
         files=_files(lines("managed"), lines("digests"), query),
         hosts_block=host_records.hosts_block(text(raw.get("hosts", b""))),
+        hosts_overridden="hosts-overridden" in raw,
         units=linux.units(texts.get("units", ""), query.units),
         manifests=frozenset(lines("manifests")),
         pod_images=host_records.pod_images(lines("pod-images")),

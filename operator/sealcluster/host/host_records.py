@@ -94,6 +94,11 @@ def pod_images(lines: list[str]) -> dict[str, str]:
     return {found[1]: found[2] for found in map(_IMAGE.fullmatch, lines) if found}
 
 
+def moved_tags(lines: list[str]) -> dict[str, str]:
+    """Parse ``<repository>:<tag> <digest>``."""
+    return {words[0]: words[1] for words in map(str.split, lines) if len(words) == 2}
+
+
 def snapshots(lines: list[str]) -> tuple[Snapshot, ...]:
     """Parse ``<number>.proof <size of the file> <time> <revision> <size> <Kubernetes version>``, the newest first.
 

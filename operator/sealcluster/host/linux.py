@@ -6,10 +6,13 @@ A host can send anything, so numbers are limited: `str.isdigit` accepts superscr
 from __future__ import annotations
 
 import ipaddress
+from collections.abc import Sequence
 
 from sealcluster.core.facts import Disk
 
 MAX_DIGITS = 18
+LARGEST_NETWORK = 8
+"""Prefix length of the largest network that a site uses. A route to a larger one stands for the default route."""
 
 
 def number(word: str) -> int | None:
@@ -86,10 +89,27 @@ def _network(line: str) -> ipaddress.IPv4Network | None:
         return None
 
 
-def routes(lines: list[str]) -> tuple[str, ...]:
-    """Parse /proc/net/route into CIDRs, without the default route."""
-    networks = (_network(line) for line in lines)
-    return tuple(dict.fromkeys(str(network) for network in networks if network and network.prefixlen))
+def _network_of_table(line: str) -> ipaddress.IPv4Network | None:
+    """Lines of other types than unicast begin with the type, such as ``local`` or ``throw``. They lead to no network."""
+    try:
+        return ipaddress.IPv4Network(line.split(maxsplit=1)[0])
+    except (ValueError, IndexError):
+        return None
+
+
+def routes(main: list[str], tables: Sequence[str] = ()) -> tuple[str, ...]:
+    """Parse /proc/net/route, and the lines of ``ip route`` for other tables, into CIDRs.
+
+    Default routes are left out, also those that a VPN has split into parts such as 0.0.0.0/1 and 128.0.0.0/1.
+    """
+    networks = (*map(_network, main), *map(_network_of_table, tables))
+    return tuple(dict.fromkeys(str(network) for network in networks if network and network.prefixlen >= LARGEST_NETWORK))
+
+
+def dns_before_hosts_file(sources: str) -> bool:
+    """Parse the sources of ``hosts:`` in nsswitch.conf. systemd's `resolve` reads /etc/hosts too."""
+    known = [source for source in sources.split() if source in ("files", "resolve", "dns")]
+    return known[:1] == ["dns"]
 
 
 def ports(lines: list[str]) -> frozenset[int]:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from sealcluster.core.plan import Action, ActionType, PhasePlan
-from sealcluster.core.view import CLAIMED, ClusterView, HostView
+from sealcluster.core.view import CLAIMED, INITIALIZED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import CHECK, INIT, INIT_CRI, bootstrapped, script_job, script_ran
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves, rootfs_ready
 from sealcluster.rules.hosts_file import hosts_file_written
+from sealcluster.rules.init_control_plane import init_digest
+from sealcluster.rules.join import must_reset
 
 RUN = ActionType("run", "run the {subject} script")
 
@@ -31,6 +33,8 @@ class Bootstrap(Phase):
                 continue
             script = self._next(view, host)
             waiting_for = "" if rootfs_ready(view, host) else "the root file system"
+            if not waiting_for and _awaits_reset(view, host):
+                waiting_for = "the clean-up after kubeadm's failure"
             if not waiting_for and script != CHECK and host.facts is not None:
                 waiting_for = self._waiting_for(view, host)
             actions.append(Action(self.name, RUN, host.name, "it has not run yet", waiting_for, subject=script, job=script))
@@ -56,3 +60,14 @@ class Bootstrap(Phase):
         """Run the script."""
         job = script_job(view, view.hosts[action.host], action.subject)
         await context.executor.run(action.host, job, reason="CheckScriptFailed" if action.subject == CHECK else "ScriptFailed")
+
+
+def _awaits_reset(view: ClusterView, host: HostView) -> bool:
+    """True while the kubelet and the pods of a failed `kubeadm init` or `join` may hold ports that the scripts expect to be free."""
+    assert host.facts is not None
+    if must_reset(host):
+        return True
+    tried = host.facts.journal.get(INITIALIZED)
+    if view.initialized or tried is None or tried.state == "done" or view.state.init.host != host.name:
+        return False
+    return tried.digest == init_digest(view.state.cluster_id, view.state.init.attempt) and not host.done(RESET_JOB, tried.digest)

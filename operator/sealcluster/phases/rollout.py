@@ -53,7 +53,7 @@ from sealcluster.rules.kubernetes_versions import (
 from sealcluster.rules.names import API_SERVER, CONTROL_PLANE_TAINTS, JOIN_JOB, running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work, task_due
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
-from sealcluster.rules.pull_container_images import pulled
+from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout_gate import closed_window, missing_approval, missing_restore
 
@@ -210,6 +210,7 @@ class Rollout(Phase):
             return Action(self.name, CONFIGURE, host.name, why, needed, disruptive=True, job=SETTINGS)
         if updating:
             script = _next_script(view, host)
+            needed = needed or ("" if pulled_or_failed(view, host) else "its container images")
             return Action(self.name, RUN, host.name, why, needed, subject=script, disruptive=True, job=script)
         job = next_job(view, host)
         if job is not None and job.step == TASK_JOB:

@@ -60,7 +60,7 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
                 outcome = KEPT if path in kept else REPAIRED
                 found.append(Drift(host.name, f"{path} is {'missing' if file.actual is None else 'changed'}", outcome))
         block = hosts_block(hosts_entries(view, host)) if entries_known(view, host) else ""
-        if block and host.facts.hosts_block != block and host.done(HOSTS_JOB, digest(block)):
+        if block and (host.facts.hosts_block != block or host.facts.hosts_overridden) and host.done(HOSTS_JOB, digest(block)):
             found.append(Drift(host.name, "our entries in /etc/hosts are changed"))
     return tuple(found)
 

@@ -21,8 +21,8 @@ def entries_known(view: ClusterView, host: HostView) -> bool:
 
 
 def hosts_file_written(view: ClusterView, host: HostView) -> bool:
-    """True if the host's block has the desired entries."""
-    return host.facts is not None and host.facts.hosts_block == hosts_block(hosts_entries(view, host))
+    """True if the host's block has the desired entries, and no other line contradicts them."""
+    return host.facts is not None and not host.facts.hosts_overridden and host.facts.hosts_block == hosts_block(hosts_entries(view, host))
 
 
 def hosts_entries(view: ClusterView, host: HostView) -> tuple[tuple[str, str], ...]:

@@ -10,7 +10,6 @@ import ipaddress
 import statistics
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
-from typing import NamedTuple
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.network import LoadBalancer, ProxyMode
@@ -20,10 +19,11 @@ from sealcluster.core.updates import INIT_SCRIPT
 from sealcluster.core.view import MAX_SKEW, ClusterView, HostView
 from sealcluster.render.kubeadm.documents import parse_documents
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
+from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
+from sealcluster.rules.preflight_needs import LATER_NEEDS
 
-ERROR, WARNING = "error", "warning"
-HOST, CLUSTER = "host", "cluster"
+__all__ = ["CLUSTER", "ERROR", "HOST", "WARNING", "Check"]
 
 KUBELET_PORT = 10250
 CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
@@ -35,27 +35,7 @@ MIN_FREE_MIB = 2048
 ETCD_PORTS = (2379, 2380)
 CGROUP_V2_SINCE = 35
 """Kubernetes minor from which kubelet refuses cgroup v1, unless its configuration has ``failCgroupV1: false``."""
-NEEDED_TOOLS = frozenset(("bash", "tar", "gzip", "sha256sum", "flock", "awk", "sed"))
-
-
-class Check(NamedTuple):
-    """One line of the report. A tuple, because each pass makes some twenty for every host and a frozen dataclass takes twice as long."""
-
-    host: str
-    id: str
-    ok: bool
-    message: str
-    reason: str = "PreflightFailed"
-    value: str = ""
-    limit: str = ""
-    remedy: str = ""
-    level: str = ERROR
-    scope: str = HOST
-
-    @property
-    def blocks(self) -> bool:
-        """True if it excludes the host, or blocks the whole cluster."""
-        return not self.ok and self.level == ERROR
+NEEDED_TOOLS = frozenset(("bash", "tar", "gzip", "sha256sum", "flock", "awk", "sed", "grep", "find", "xargs", "cmp"))
 
 
 def preflight(view: ClusterView) -> tuple[Check, ...]:
@@ -280,10 +260,11 @@ def _network(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Ch
     if not _fresh(view, host, facts):
         return
     for label, subnet in (("podSubnet", view.spec.network.pod_subnet), ("serviceSubnet", view.spec.network.service_subnet)):
-        clash = next((r for r in facts.routes if "." in r and _overlap(r, str(subnet))), None)
+        clash = next((r for r in (*facts.routes, *sorted(facts.addresses)) if "." in r and _overlap(r, str(subnet))), None)
+        kind = "the address" if clash in facts.addresses else "a route to"
         yield Check(
             host.name, f"{label.lower()}-routes", ok=clash is None, value=clash or "",
-            message=f"the host has a route to {clash}, which overlaps spec.network.{label} {subnet}",
+            message=f"the host has {kind} {clash}, which overlaps spec.network.{label} {subnet}",
             remedy=f"choose another spec.network.{label}",
         )  # fmt: skip
         resolver = next((n for n in facts.nameservers if _overlap(n, str(subnet))), None)
@@ -392,4 +373,5 @@ _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]
     _control_plane_address,
     _closed,
     _ipvs,
+    *LATER_NEEDS,
 )

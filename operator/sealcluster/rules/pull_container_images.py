@@ -6,6 +6,7 @@ from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import PullImages
 from sealcluster.core.plan import ActionType, action_key
+from sealcluster.core.updates import INIT_SCRIPT, UPDATE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.rules.load_balancer import EXTERNAL, balancer_image
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES, digest_role
@@ -27,10 +28,18 @@ def pull_digest(view: ClusterView, host: HostView) -> str:
 
 
 def pulled(view: ClusterView, host: HostView) -> bool:
-    """True if the host has the container images of the spec's Kubernetes version."""
-    return host.done(PULL_JOB, pull_digest(view, host))
+    """True if a host that is being set up or updated has the container images of the spec's images.
+
+    Another cluster image may have other content under the same tags. So a pull only counts if it came after the host got that
+    image: the registry has served the new digests since then.
+    """
+    if host.facts is None:
+        return False
+    if view.joined(host):
+        return host.done(PULL_JOB, pull_digest(view, host)) and host.facts.after(PULL_JOB, UPDATE)
+    return host.done(PULL_JOB) and host.facts.after(PULL_JOB, INIT_SCRIPT)
 
 
 def pulled_or_failed(view: ClusterView, host: HostView) -> bool:
-    """True if the host has its images, or failed to pull them: kubeadm then pulls what is missing."""
-    return host.done(PULL_JOB) or action_key(PULL_CONTAINER_IMAGES, host.name, PULL) in view.failures
+    """True if the host has its images, or failed to pull them: kubeadm and the kubelet then pull what is missing."""
+    return pulled(view, host) or action_key(PULL_CONTAINER_IMAGES, host.name, PULL) in view.failures

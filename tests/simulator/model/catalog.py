@@ -87,6 +87,20 @@ def with_layers(built: Built) -> Built:
     return Built(replace(built.info, registry=tree), content)
 
 
+def rebuilt(built: Built, ref: str, image: str) -> Built:
+    """The same image under another reference, with other content under the tag of this container image."""
+    data = b"rebuilt " + container_image(image, built.info.arch)
+    old, new = (hashlib.sha256(content).hexdigest() for content in (container_image(image, built.info.arch), data))
+    tree = built.info.registry
+    tree = RegistryTree(
+        tuple(Part(new, len(data)) if blob.digest == old else blob for blob in tree.blobs),
+        tuple((path, target.replace(old, new)) for path, target in tree.links),
+        tuple((digest.replace(old, new), kind) for digest, kind in tree.manifests),
+    )
+    digest = "sha256:" + hashlib.sha256((built.info.digest + new).encode()).hexdigest()
+    return Built(replace(built.info, ref=ref, digest=digest, registry=tree), {**built.content, new: data})
+
+
 def rootfs(ref: str, arch: str = "amd64", version: str = VERSION) -> Built:
     """A Kubernetes rootfs image with everything that the phases need."""
     content: dict[str, bytes] = {}

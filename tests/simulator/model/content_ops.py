@@ -9,7 +9,16 @@ import io
 import tarfile
 from functools import lru_cache, partial
 
-from sealcluster.core.ops import CommitRegistry, ExchangeParts, FetchParts, InstallRootfs, OfferParts, PrepareRegistry, PullImages
+from sealcluster.core.ops import (
+    CommitRegistry,
+    ExchangeParts,
+    FetchParts,
+    InstallRootfs,
+    OfferParts,
+    PrepareRegistry,
+    PullImages,
+    RefreshImages,
+)
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import Machine, Offers
 from simulator.model.registry import Tree, container_layer
@@ -165,7 +174,7 @@ async def commit_registry(run: Execution, op: CommitRegistry) -> None:
         tree.blobs.add(digest)
     await run.spend(0.3)
     tree.indexes.update(op.indexes)
-    tree.links.update(op.links)
+    tree.link(dict(op.links))
     tree.versions.update((version, set(paths)) for version, paths in op.versions)
     if op.running:
         tree.forget({*op.running, *dict(op.versions)})
@@ -199,17 +208,32 @@ async def pull_images(run: Execution, op: PullImages) -> None:
     wanted += [image.partition("/")[2] if ":" in image.partition("/")[0] else image for image in (*op.images, *op.optional)]
     for image in wanted:
         await run.spend(1.0 / len(wanted))
-        if image not in machine.images:
-            mirror = _mirror(run)
-            if not mirror.has_image(image):
-                raise Failed(1, f"crictl: failed to pull {image}: not found")
-            if not mirror.runs_on(machine.hardware.arch, image):
-                raise Failed(1, f"crictl: {image} is not for {machine.hardware.arch}")
-            machine.images.add(image)
+        known = image in machine.images
+        _pull(run, image)
+        if not known:
             layer = hashlib.sha256(container_layer(image, machine.hardware.arch)).hexdigest()
             run.world.ledger.layers_pulled[image] += layer not in op.layers or layer not in machine.store
     for layer in op.layers:
         machine.store.pop(layer, None)
+
+
+@simulates(RefreshImages, seconds=(1.0, 10.0))
+async def refresh_images(run: Execution, op: RefreshImages) -> None:
+    """Pull those of the images again that the machine has."""
+    await run.spend(1.0)
+    for image in run.machine.images.intersection(op.tags):
+        _pull(run, image)
+
+
+def _pull(run: Execution, image: str) -> None:
+    """Like crictl, it asks the registry for the tag even if the machine has the image."""
+    machine, mirror = run.machine, _mirror(run)
+    if not mirror.has_image(image):
+        raise Failed(1, f"crictl: failed to pull {image}: not found")
+    if not mirror.runs_on(machine.hardware.arch, image):
+        raise Failed(1, f"crictl: {image} is not for {machine.hardware.arch}")
+    machine.images.add(image)
+    machine.image_digests[image] = mirror.digest_of(image)
 
 
 def _mirror(run: Execution) -> Tree:

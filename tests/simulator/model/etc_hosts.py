@@ -5,6 +5,7 @@ from __future__ import annotations
 BEGIN = "# BEGIN sealcluster"
 END = "# END sealcluster"
 PATH = "/etc/hosts"
+DISABLED = "#sealcluster-disabled# "
 
 
 def base(hostname: str) -> str:
@@ -21,6 +22,18 @@ def block(text: str) -> str | None:
     return "".join(lines[stripped.index(BEGIN) + 1 : stripped.index(END)])
 
 
+def _contradicts(line: str, entries: tuple[tuple[str, str], ...]) -> bool:
+    words = line.split("#", 1)[0].split()
+    return any(name in words[1:] and address != words[0] for address, name in entries)
+
+
+def overridden(text: str) -> bool:
+    """True if another line gives a name of the block another address."""
+    ours = (block(text) or "").splitlines()
+    entries = tuple((words[0], words[1]) for words in map(str.split, ours) if len(words) == 2)
+    return any(_contradicts(line, entries) for line in text.splitlines() if line not in ours)
+
+
 def with_block(text: str, entries: tuple[tuple[str, str], ...]) -> str:
     """Replace SealCluster's block. Without entries, remove it."""
     kept, inside = [], False
@@ -31,7 +44,8 @@ def with_block(text: str, entries: tuple[tuple[str, str], ...]) -> str:
         elif marker == END:
             inside = False
         elif not inside:
-            kept.append(line)
+            own = line.removeprefix(DISABLED)
+            kept.append(DISABLED + own if _contradicts(own, entries) else own)
     if entries:
         kept += [f"{BEGIN}\n", *(f"{address} {name}\n" for address, name in entries), f"{END}\n"]
     return "".join(kept)

@@ -71,6 +71,8 @@ class Hardware:
     tools_missing: frozenset[str] = frozenset()
     disks: dict[str, Disk] = field(default_factory=lambda: {"/": Disk(100_000, 80_000), "/var/lib": Disk(100_000, 80_000)})
     routes: tuple[str, ...] = ()
+    swap_mib: int = 0
+    noexec: tuple[str, ...] = ()
     nameservers: tuple[str, ...] = ("10.0.0.2",)
     busy_ports: frozenset[int] = frozenset()
     """Ports used by other processes."""
@@ -128,6 +130,8 @@ class Machine:
     """Bytes received of parts whose transfer was interrupted."""
     images: set[str] = field(default_factory=set)
     """Container images in containerd."""
+    image_digests: dict[str, str] = field(default_factory=dict)
+    """What the tag of each named when it was last pulled."""
     owner: Owner | None = None
     fence: int = 0
     journal: dict[str, JournalEntry] = field(default_factory=dict)

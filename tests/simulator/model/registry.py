@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Container
+from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 
@@ -38,6 +38,23 @@ class Tree:
 
     indexes: dict[str, str] = field(default_factory=dict)
     """Text of each index that lists one manifest for each architecture, by digest."""
+
+    moved: dict[str, str] = field(default_factory=dict)
+    """Digests of the tags that have named another image before."""
+
+    def link(self, links: Mapping[str, str]) -> None:
+        """Write link files. An index that only adds or drops an architecture does not move a tag."""
+        for path, new in links.items():
+            old = self.links.get(path, new)
+            related = any(a in self.indexes.get(b.removeprefix("sha256:"), "") for a, b in ((old, new), (new, old)))
+            if old != new and not related:
+                name, _, tag = path.partition("/repositories/")[2].removesuffix("/current/link").rpartition("/_manifests/tags/")
+                self.moved[f"{name}:{tag}"] = new
+        self.links.update(links)
+
+    def digest_of(self, image: str) -> str:
+        """What this ``name:tag`` names."""
+        return self.links[_link(image)]
 
     def has_image(self, image: str) -> bool:
         """True if this ``name:tag`` is in the tree."""

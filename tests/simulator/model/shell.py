@@ -75,6 +75,9 @@ def _builtin(run: Execution, cwd: str, word: str, rest: list[str]) -> None:
     elif word == "test" and rest[0] == "-f":
         if run.machine.files.read(_path(cwd, rest[1])) is None:
             raise Failed(1, f"test -f {rest[1]}")
+    elif word == "kubelet-is-stopped":
+        if run.machine.units.active("kubelet"):
+            raise Failed(1, "port 10250 is in use")
     elif word == "false":
         raise Failed(1, "false")
     elif word not in ("true", "export", "set"):

@@ -166,7 +166,7 @@ def test_a_script_reads_its_variables_and_has_the_functions_that_it_calls(name):
         variable for variable in variables(name) if not re.search(rf"\$\{{?{variable}\b|\(\(.*\b{variable}\b|export {variable}", text)
     ] == []
     known = {function[1] for library in LIBRARIES for function in FUNCTION.finditer(scripts.source(library))}
-    commands = set(re.findall(r"(?m)(?:^|[;&|{!]|\$\(|\b(?:if|then|else|until|while|do))[ \t]*(\w+)(?=[ \t;)]|$)", text))
+    commands = set(re.findall(r"(?m)(?:^|[;&|{!] |\$\(|\b(?:if|then|else|until|while|do))[ \t]*(\w+)(?=[ \t;)]|$)", text))
     assert commands & known - set(re.findall(r"(?m)^\s*(\w+)\(\)", text)) == set(), "`# Uses:` lacks the library of these"
 
 

@@ -13,6 +13,7 @@ from sealcluster.host.scripts import load
 from unit.properties.strategies import FUZZ, quick
 
 MARKS = ("# BEGIN sealcluster", "# END sealcluster")
+OTHER_NAMES = "10.0.0.8 extra # sealcluster: the other names of the line above"
 theirs = st.lists(
     st.sampled_from(["127.0.0.1 localhost", "10.0.0.9 other  # note", "", "# comment", "::1 ip6", "10.0.0.8\tsealos.hub extra", "x" * 200])
     | st.text(alphabet=st.characters(codec="ascii", exclude_characters="\n\r\0"), max_size=20),
@@ -65,7 +66,10 @@ def batch(lines, rows):
 @given(batch(theirs.filter(lambda lines: not set(lines) & set(MARKS)), entries))
 def test_there_and_back(directory, cases):
     for (lines, block), (once, twice, none) in zip(cases, rounds(directory, [(text_of(ls), b) for ls, b in cases]), strict=True):
-        assert once.startswith(text_of(lines))
+        contradicted = "sealos.hub" in block
+        as_it_was = once.replace("#sealcluster-disabled# ", "").replace(f"{OTHER_NAMES}\n", "") if contradicted else once
+        assert as_it_was.startswith(text_of(lines))
+        assert not (contradicted and "\n10.0.0.8\tsealos.hub" in f"\n{once}")
         assert (hosts_block(once) or "") == block
         assert twice == once
         assert none == text_of(lines)

@@ -107,6 +107,7 @@ class CommitRegistry(Op):
 
     `blobs` are moved from the store. `links` maps paths below `root` to digests, the content of the link files. `parts` stay in the store and are
     also offered as blobs of `parts_repository`, instead of earlier ones. `indexes` are blobs that the operation itself brings, as (digest, text).
+    Tags that name another image than before are recorded (`HostFacts.moved_tags`).
     """
 
     root: str
@@ -138,7 +139,8 @@ class CommitRegistry(Op):
             inputs.put(f"in/versions/{version}", "".join(f"{path}\n" for path in paths))
         for digest, text in self.indexes:
             inputs.put(f"in/indexes/{digest}", text)
-        return inputs.put("in/links.tar", archive)
+        tags = "".join(f"{path} {digest}\n" for path, digest in links.items() if path.endswith("/current/link"))
+        return inputs.put("in/links.tar", archive).put("in/tags", tags)
 
 
 @operation(script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="")
@@ -174,3 +176,17 @@ class PullImages(Op):
     def inputs(self) -> Inputs:
         values: dict[str, Value] = {"root": self.root, "version": self.version, "role": self.role}
         return Inputs({**values, "images": self.images, "layers": self.layers, "optional": self.optional})
+
+
+@operation(script="op_refresh_images", repeatable=True, secrets={}, unit="containerd")
+@dataclass(frozen=True, slots=True)
+class RefreshImages(Op):
+    """Pull those of these container images again that the host has. Running containers stay as they are."""
+
+    registry: str
+    """host:port of the cluster's registry."""
+    tags: tuple[str, ...]
+    """``repository:tag``. The host may know them by the names of other registries, which the cluster's mirrors."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"registry": self.registry, "tags": words(self.tags)})

@@ -55,7 +55,10 @@ class Claim(Op):
 @operation(script="op_write_hosts", repeatable=True, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class WriteHosts(Op):
-    """Replace our marked block in /etc/hosts. All other lines stay. Without entries, the block is removed."""
+    """Replace our marked block in /etc/hosts. Without entries, the block is removed.
+
+    Other lines stay. Those that give one of the names another address become comments meanwhile.
+    """
 
     entries: tuple[tuple[str, str], ...]
     """(address, name)."""

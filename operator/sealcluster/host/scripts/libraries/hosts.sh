@@ -1,18 +1,37 @@
 # Functions that edit /etc/hosts.
 
-# render_hosts <file> <names>: writes in/hosts: <file> with in/block between our markers, without lines whose names are all in <names>.
+
+# render_hosts <file> <names> [<earlier file>]: writes in/hosts: <file> with in/block between our markers. Lines whose names are all in
+# <names> are left out, unless the earlier file has them.
+# Resolvers return the addresses of all lines with a name. So a line that gives one of our names another address becomes a comment for
+# as long as that is so, and its other names get a line of their own.
 render_hosts() {
-	awk -v names="$2" '
-		BEGIN { n = split(names, list, " "); for (i = 1; i <= n; i++) gone[list[i]] = 1 }
+	earlier=${3:-/dev/null} awk -v names="$2" '
+		function plain(name) { name = tolower(name); sub(/\.?\r?$/, "", name); return name }
+		BEGIN {
+			off = "#sealcluster-disabled# "
+			n = split(names, list, " ")
+			for (i = 1; i <= n; i++) gone[list[i]] = 1
+			while ((getline line <ENVIRON["earlier"]) > 0) theirs[line] = 1
+			while ((getline line <"in/block") > 0) if (split(line, list, " ") == 2) ours[plain(list[2])] = list[1]
+		}
 		$0 == "# BEGIN sealcluster" { held = 1; kept = ""; next }
 		$0 == "# END sealcluster" { held = 0; kept = ""; next }
+		/ # sealcluster: the other names of the line above$/ { next }
+		index($0, off) == 1 { $0 = substr($0, length(off) + 1) }
 		{
-			if (n && NF > 1 && $1 !~ /^#/) {
-				other = 0
-				for (i = 2; i <= NF && $i !~ /^#/; i++) if (!($i in gone)) other = 1
-				if (!other) next
+			line = $0
+			sub(/#.*/, "")
+			other = clash = 0
+			rest = ""
+			for (i = 2; i <= NF; i++) {
+				if (!($i in gone)) other = 1
+				if (plain($i) in ours && ours[plain($i)] != $1) clash = 1; else if ($i != "\r") rest = rest " " $i
 			}
-			if (held) kept = kept $0 "\n"; else print
+			if (n && NF > 1 && !other && !(line in theirs)) next
+			sub(/\r$/, "", rest)
+			if (clash) line = off line (rest == "" ? "" : "\n" $1 rest " # sealcluster: the other names of the line above")
+			if (held) kept = kept line "\n"; else print line
 		}
 		END { printf "%s", kept }' "$1" >in/hosts || return 1
 	if [ -s in/block ]; then
@@ -34,15 +53,14 @@ update_pod_copies() {
 	done
 }
 
-# write_hosts <names>: writes in/block between our markers in /etc/hosts, or removes our block if in/block is empty. Also removes lines
-# whose names are all in <names>; other lines stay unchanged. If /etc/hosts is a mount point, it cannot be replaced by a rename and is
-# written in place.
+# write_hosts <names> [<earlier file>]: replaces /etc/hosts as `render_hosts` says. An empty in/block removes our block. If /etc/hosts is a
+# mount point, it cannot be replaced by a rename and is written in place.
 write_hosts() (
 	hosts=$(readlink -f "$R/etc/hosts") || exit 1
 	# The kubelet's start may restore our block at the same time.
 	exec 7<"${hosts%/*}" && flock -w 30 7
 	[ -e "$hosts" ] || : >"$hosts"
-	render_hosts "$hosts" "$1" || exit 1
+	render_hosts "$hosts" "$@" || exit 1
 	cmp -s in/hosts "$hosts" && exit 0
 	if ! { cp -p "$hosts" "$hosts.sealcluster" && cat in/hosts >"$hosts.sealcluster" && sync "$hosts.sealcluster"; }; then
 		rm -f "$hosts.sealcluster"

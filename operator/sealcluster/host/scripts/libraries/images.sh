@@ -3,8 +3,8 @@ pull() {
 	if command -v crictl >/dev/null 2>&1; then
 		crictl pull "$1" >/dev/null
 	else
-		[ -z "$(ctr -n k8s.io images ls -q "name==$1")" ] || return 0
-		ctr -n k8s.io images pull --hosts-dir /etc/containerd/certs.d "$1" >/dev/null
+		# An image that is there is pulled too, because its tag may name another digest now. One that the init script imported cannot be.
+		ctr -n k8s.io images pull --hosts-dir /etc/containerd/certs.d "$1" >/dev/null || [ -n "$(ctr -n k8s.io images ls -q "name==$1")" ]
 	fi
 }
 
@@ -44,4 +44,21 @@ pull_images() {
 	done
 	wait_for_batch
 	[ -z "$failed" ] || fail "pulling images: these failed: $failed"
+}
+
+# Prints `<name>:<tag> <id>` of the host's images.
+tagged_images() {
+	crictl images --no-trunc 2>/dev/null | awk 'NR > 1 && $2 != "<none>" { print $1 ":" $2, $3 }'
+}
+
+# Before a pull on a host of the cluster: notes what the tags name, for `stop_replaced_containers`.
+note_tagged_images() {
+	[ ! -e "$R/var/lib/kubelet/config.yaml" ] || [ -s "$S/tagged-images" ] || tagged_images >"$S/tagged-images"
+}
+
+# Stops the containers of images whose tag names another image by now. kubelet would leave them running, and starts them from the new one.
+stop_replaced_containers() {
+	[ -s "$S/tagged-images" ] || return 0
+	tagged_images | awk 'NR == FNR { was[$1] = $2; next } $1 in was && was[$1] != $2 { print was[$1] }' "$S/tagged-images" - | sort -u |
+		while read -r replaced; do crictl ps -q --image "$replaced"; done | xargs -r crictl stop --timeout 20 >/dev/null && rm -f "$S/tagged-images"
 }

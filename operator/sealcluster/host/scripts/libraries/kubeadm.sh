@@ -1,5 +1,5 @@
 # Functions for the scripts that run kubeadm or undo its work.
-# Uses: kubelet
+# Uses: kubelet removal static_pods
 
 # PATH leads to the cluster's own kubeadm, installed by the image's init script.
 # Writes root's kubeconfig, unless somebody else's is there. The digest of ours is on record, because `kubeadm reset` deletes admin.conf.
@@ -77,9 +77,13 @@ reset_kubeadm() {
 	unmount_below "$R/var/lib/kubelet"
 	points=$(mounts_below "$R/var/lib/kubelet" | tr '\n' ' ')
 	[ -z "$points" ] || fail "resetting: volumes cannot be unmounted: $points"
+	save_foreign_files
 	if command -v kubeadm >/dev/null 2>&1; then
+		# Without a member of its own, kubeadm would empty /var/lib/etcd all the same.
+		spare=''
+		[ -e "$R/etc/kubernetes/manifests/etcd.yaml" ] || ! has_foreign_files var/lib/etcd || spare=--skip-phases=remove-etcd-member
 		# The time limit is needed because the last phase of `kubeadm reset` waits for etcd, which may have no quorum.
-		timeout -k 10 180 kubeadm reset -f >in/reset 2>&1 || cat in/reset
+		timeout -k 10 180 kubeadm reset -f ${spare:+"$spare"} >in/reset 2>&1 || cat in/reset
 	fi
 	# Static pods keep running without the kubelet and would continue to write.
 	if command -v crictl >/dev/null 2>&1 && systemctl is-active -q containerd.service; then
@@ -91,50 +95,8 @@ reset_kubeadm() {
 		remove_tree "$path"
 	done
 	disown_etcd_data
-	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests"
-}
-
-# The path of a directory as /proc/mounts escapes it.
-escaped_path() {
-	readlink -f "$1" | sed 's/\\/\\134/g; s/ /\\040/g'
-}
-
-# Mount points below a directory, as /proc/mounts escapes them, innermost first.
-mounts_below() {
-	[ -d "$1" ] || return 0
-	top=$(escaped_path "$1")
-	[ -n "$top" ] || return 1
-	top=$top/ awk 'index($2, ENVIRON["top"]) == 1 { print $2 }' /proc/mounts | sort -r
-}
-
-# `\040` and the like become `\0040`: otherwise printf would take a digit that follows as part of the number.
-unmount_below() {
-	mounts_below "$1" | sed 's/\\/\\0/g' | while read -r point; do
-		point=$(printf '%b.' "$point")
-		umount "${point%.}" 2>/dev/null || umount -l "${point%.}"
-	done
-}
-
-is_mount() {
-	[ -d "$1" ] && ! [ -L "$1" ] && grep -q -F -e " $(escaped_path "$1") " /proc/mounts
-}
-
-# remove_tree <directory>: refuses if something is mounted below it. If the directory itself is a mount point, only its content is removed.
-remove_tree() {
-	if ! points=$(mounts_below "$1") || [ -n "$points" ]; then
-		printf '%s is not removed: there are mounts below it: %s\n' "$1" "$points" >&2
-		return 1
-	fi
-	if is_mount "$1"; then
-		find "$1" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
-	else
-		rm -rf "$1"
-	fi
-}
-
-# removed <path>: is it removed, or an empty mount point?
-removed() {
-	[ ! -e "$1" ] || { is_mount "$1" && [ -z "$(ls -A "$1")" ]; }
+	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/rolled-back"
+	restore_foreign_files
 }
 
 # Before Kubernetes 1.35, `kubeadm upgrade node` takes the hostname for the name of the Node.
@@ -158,8 +120,11 @@ require_patches() {
 # ControlPlaneNodesReady: we have checked that, and a cordoned node is fine.
 # ImagePull: the images were pulled through the host's image service, which may know them by other names than containerd does.
 kubeadm_upgrade() {
-	as_node "$kubeadm" upgrade "$@" --certificate-renewal=false \
-		--ignore-preflight-errors=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull ${patches:+"--patches=$R$patches"}
+	watching_pods as_node "$kubeadm" upgrade "$@" --certificate-renewal=false \
+		--ignore-preflight-errors=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull ${patches:+"--patches=$R$patches"} && return
+	upgrade_rc=$?
+	[ -z "$crashed" ] || roll_back_pods || fail "$crashed keeps crashing, and restoring the static pods failed: $(disk_usage "$R/etc")"
+	return "$upgrade_rc"
 }
 
 # trust_in_kubeconfigs: makes in/ca (PEM in base64) the CA that the kubeconfigs in /etc/kubernetes trust, and root's copy of one.

@@ -67,3 +67,21 @@ remove_unused_blobs() {
 	done <in/unused
 	rm -f "$records/unused"
 }
+
+# Records `<repository>:<tag> <digest>` for each tag in in/tags that names another image so far. Hosts pull these again. An index that
+# only adds or drops an architecture does not count.
+record_moved_tags() {
+	while read -r link new; do
+		old=''
+		[ ! -f "$tree/$link" ] || read -r old <"$tree/$link"
+		[ -n "$old" ] && [ "$old" != "$new" ] || continue
+		grep -q -s -F "$old" "$(place_of "${new#sha256:}")/data" && continue
+		grep -q -s -F "$new" "$(place_of "${old#sha256:}")/data" && continue
+		path=${link#*/repositories/}
+		tag=${path##*/_manifests/tags/}
+		name=${path%/_manifests/tags/*}:${tag%%/*}
+		mkdir -p "$records" && touch "$records/moved" || return 1
+		{ awk -v name="$name" '$1 != name' "$records/moved" && printf '%s %s\n' "$name" "$new"; } >"$records/moved.tmp" &&
+			replace_with_tmp "$records/moved" || return 1
+	done <in/tags
+}

@@ -1,5 +1,5 @@
 # Makes the host a member of a cluster: records how it was, writes the owner file, reserves ports and sets the hostname.
-# Uses: ports picture
+# Uses: ports picture removal
 # Inputs: cluster name hostname ports
 take_lock || fail "claiming the host: its lock is held by another process" 75
 if [ -e "$S/owner" ]; then
@@ -18,6 +18,8 @@ if ! [ -e "$S/owner" ]; then
 	rm -f "$S/managed" "$S/settings" "$S/created"
 	grep -F " $step $digest $attempt " "$S/journal" >"$S/journal.tmp" && replace_with_tmp "$S/journal" || fail "claiming the host: writing $S/journal failed"
 	picture >"$S/picture.tmp" && replace_with_tmp "$S/picture" || fail "claiming the host: writing $S/picture failed: $(disk_usage "$S")"
+	record_foreign_files && { [ ! -e "$R/etc/hosts" ] || cp "$R/etc/hosts" "$S/hosts.claimed"; } ||
+		fail "claiming the host: listing the files that it has failed: $(disk_usage "$S")"
 fi
 mkdir -p "$S/store" "$S/jobs"
 chmod 700 "$S" "$S/store" "$S/jobs"

@@ -1,5 +1,5 @@
 # Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
-# Uses: kubeadm hosts ports picture
+# Uses: kubeadm removal network hosts ports picture
 # Inputs: root hosts_names vip_routes subnets in/commands in/env
 
 # Stop other jobs: their results are no longer needed. Jobs refuse `systemctl stop`.
@@ -22,12 +22,11 @@ fi
 setting_names() {
 	cat "$R/etc/sysctl.conf" "$R"/etc/sysctl.d/*.conf 2>/dev/null | sed -n 's/^[ \t-]*\([A-Za-z0-9_./-]*\)[ \t]*=.*/\1/p' | tr . / | sort -u
 }
-# In its IPVS mode, kube-proxy removes the virtual servers of everybody else. So the remaining ones are its own.
-ipvs=''
-[ ! -e "$R/sys/class/net/kube-ipvs0" ] || ipvs=1
+note_proxy_mode
 setting_names >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
 reset_kubeadm
 
+save_foreign_files
 number=0
 while [ -e "$d/in/commands/$number" ]; do
 	if [ -d "$R$root/scripts" ]; then
@@ -35,6 +34,7 @@ while [ -e "$d/in/commands/$number" ]; do
 	fi
 	number=$((number + 1))
 done
+restore_links
 
 # Kept in a variable, because a file would be empty on a full disk.
 leftovers=''
@@ -64,6 +64,7 @@ done
 restore=$R/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf
 rm -f "$restore"
 rmdir "${restore%/*}" 2>/dev/null
+as_claimed "$R/etc/sysctl.d/99-zzz-override_cilium.conf" || rm -f "$R/etc/sysctl.d/99-zzz-override_cilium.conf"
 remove_copies
 systemctl daemon-reload
 
@@ -75,76 +76,18 @@ if ! systemctl is-active -q containerd.service; then
 	remove_tree "$R/run/containerd"
 fi
 
-links() {
-	ip -o link show 2>/dev/null | awk -F ': ' '{ sub(/@.*/, "", $2); print $2 }' |
-		grep -E '^(cni0|cbr0|flannel[.0-9a-z]*|vxlan\.calico|cali[0-9a-f]+|tunl0|kube-ipvs0|kube-bridge|cilium_.*|lxc[0-9a-f]+|weave|nodelocaldns)$'
-}
-for link in $(links); do
-	# tunl0 belongs to a kernel module: it cannot be deleted, only flushed.
-	if [ "$link" = tunl0 ]; then
-		ip addr flush dev tunl0 2>/dev/null
-		ip link set tunl0 down 2>/dev/null
-	else
-		ip link del "$link" 2>/dev/null
-	fi
-done
-
-for netns in "$R"/var/run/netns/cni-*; do
-	[ -e "$netns" ] && ip netns del "${netns##*/}" 2>/dev/null
-done
-rmdir "$R/run/netns" 2>/dev/null
+clean_network
 systemctl stop kubepods.slice 2>/dev/null
 
-rules() {
-	"$1-save" 2>/dev/null | grep -E -c '(KUBE-|CNI-|cali-|FLANNEL-|CILIUM_|LVSCARE)'
-}
-for tables in iptables ip6tables; do
-	command -v "$tables-save" >/dev/null 2>&1 || continue
-	[ "$(rules "$tables")" -gt 0 ] || continue
-	"$tables-save" | grep -v -E '(KUBE-|CNI-|cali-|FLANNEL-|CILIUM_|LVSCARE)' | "$tables-restore"
-done
-if command -v nft >/dev/null 2>&1; then
-	nft list tables 2>/dev/null | awk '$3 ~ /^(kube-proxy|cni_hostport|flannel-.*)$/' | while read -r _ family table; do
-		nft delete table "$family" "$table"
-	done
-fi
-[ -z "$ipvs" ] || ipvsadm --clear
-if [ -n "$subnets" ]; then
-	for subnet in $subnets; do
-		ip -4 route show root "$subnet" 2>/dev/null | while read -r to _; do ip route del "$to" 2>/dev/null; done
-	done
-fi
-if [ -n "$vip_routes" ]; then
-	for vip in $vip_routes; do
-		ip route del "$vip" 2>/dev/null
-		# The virtual server of lvscare, which balances the load of the API servers.
-		ipvsadm -S -n 2>/dev/null | grep -F -e " $vip:" -e " [$vip]:" | while read -r command protocol server _; do
-			[ "$command" != -A ] || ipvsadm -D "$protocol" "$server"
-		done
-	done
-fi
-
 : >in/block
-write_hosts "$hosts_names" || report_leftover /etc/hosts
+write_hosts "$hosts_names" "$S/hosts.claimed" || report_leftover /etc/hosts
 
-while read -r path; do
-	remove_tree "$R$path"
-done <<-'PATHS'
-	/etc/kubernetes
-	/etc/cni
-	/var/lib/cni
-	/var/lib/etcd
-	/var/lib/kubelet
-	/var/lib/calico
-	/var/lib/kube-proxy
-	/var/log/pods
-	/var/log/containers
-	/var/log/kubernetes
-	/var/log/calico
-	/run/flannel
-	/run/calico
-	/run/image-cri-shim.sock
-PATHS
+unmount_below "$R/run/calico"
+unmount_below "$R/run/cilium"
+for path in $cluster_directories run/image-cri-shim.sock; do
+	remove_tree "$R/$path"
+done
+restore_foreign_files
 find "$R/usr/libexec/kubernetes" -depth -type d -empty -delete 2>/dev/null
 if ! grep -q -x -F opt/cni "$S/picture" 2>/dev/null; then
 	remove_tree "$R/opt/cni/bin" && rmdir "$R/opt/cni" 2>/dev/null
@@ -194,17 +137,10 @@ esac
 rmdir "$R/var/lib/sealos/data" "$R/var/lib/sealos" 2>/dev/null
 cd "$d" || exit 1
 
-for path in /etc/kubernetes /etc/cni /var/lib/etcd /var/lib/kubelet /var/log/pods "$root"; do
-	removed "$R$path" || report_leftover "$path"
+for path in /etc/kubernetes /etc/cni /var/lib/etcd /var/lib/kubelet /var/log/pods /run/calico /run/cilium "$root"; do
+	removed "$R$path" || { [ -L "$R$path" ] && ! behind_our_link "${path#/}"; } || report_leftover "$path"
 done
-for link in $(links); do
-	[ "$link" = tunl0 ] || report_leftover "link $link"
-done
-for tables in iptables ip6tables; do
-	command -v "$tables-save" >/dev/null 2>&1 || continue
-	n=$(rules "$tables")
-	[ "$n" -eq 0 ] || report_leftover "$n $tables rules"
-done
+report_network_leftovers
 points=$(mounts_below "$R/var/lib/kubelet" | tr '\n' ' ')
 [ -z "$points" ] || report_leftover "mounts $points"
 for process in kubelet kube-apiserver kube-controller-manager kube-scheduler kube-proxy etcd; do

@@ -1,6 +1,6 @@
 # Moves blobs from the store into a docker-distribution tree, then writes the links that name them.
 # Uses: store registry
-# Inputs: root blobs parts indexes offered versions running in/links.tar in/versions in/indexes
+# Inputs: root blobs parts indexes offered versions running in/links.tar in/tags in/versions in/indexes
 tree=$R$root
 blobs_dir=$tree/docker/registry/v2/blobs/sha256
 
@@ -42,6 +42,7 @@ for blob in $placed; do
 	dir=$(place_of "$blob")
 	[ -f "$dir/data" ] || mv "$dir/data.new" "$dir/data" || fail "placing blob $blob: mv failed"
 done
+record_moved_tags || fail "recording the tags that name other images: the disk may be full: $(disk_usage "$S")"
 tar -x -o -p -C "$tree" -f in/links.tar || fail "writing the links of $tree: tar failed"
 flush_disk
 # Remove blobs that were sent only for the tree; parts stay in the store.

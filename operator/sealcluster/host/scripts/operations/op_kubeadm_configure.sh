@@ -9,6 +9,7 @@ without_kube_proxy() {
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
+await_rollback
 if [ -s in/config ]; then
 	as_node "$kubeadm" init phase upload-config all --config in/config || exit
 	without_kube_proxy || as_node "$kubeadm" init phase addon kube-proxy --config in/config || exit

@@ -9,10 +9,11 @@ cp in/config "$keep/kubeadm-init.yaml" && chmod 600 "$keep/kubeadm-init.yaml" ||
 # Otherwise it finds the pods up to 20 seconds later.
 manifests=$R/etc/kubernetes/manifests
 mkdir -p "$manifests" && chmod 700 "$manifests" || fail "initializing: making $manifests failed"
+rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for it
 ignored=SystemVerification
 [ -z "$snapshot" ] || rebuild_etcd
 skip=$(skipping kubeconfig)
-kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
+watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 [ -z "$snapshot" ] || rm -f "$S/store/$snapshot"
 keep_manifests || fail "initializing: copying the static pod manifests failed"

@@ -25,11 +25,12 @@ if [ "$role" = worker ]; then
 	ignored=$ignored,DirAvailable--etc-kubernetes-manifests
 else
 	ignored=$ignored,FileAvailable--etc-kubernetes-kubelet.conf
+	rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for it
 	skip=$(skipping control-plane-prepare/kubeconfig)
 	rotated_kubelet_conf || fail "joining: writing kubelet's certificate failed: the disk may be full"
 fi
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
-kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
+watching_pods kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 if [ "$role" = control-plane ]; then
 	keep_manifests || fail "joining: copying the static pod manifests failed"
 	admin_kubeconfig || fail "joining: writing /root/.kube/config failed"

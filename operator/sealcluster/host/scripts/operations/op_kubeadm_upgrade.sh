@@ -18,6 +18,7 @@ keep_previous() {
 	find "$S/manifests" -maxdepth 1 -name 'v*' -mtime +90 -exec rm -rf {} +
 }
 require_patches
+await_rollback
 [ "$role" != control-plane ] || keep_previous || fail "upgrading: copying the static pod manifests failed: $(disk_usage "$S")"
 
 # The new kubeadm runs while the old kubelet still does: the image's init script replaces kubelet afterwards.

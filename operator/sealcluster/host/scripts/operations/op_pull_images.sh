@@ -34,6 +34,7 @@ release_layers() {
 loaded=''
 trap release_layers EXIT
 [ -z "$layers" ] || load_layers || printf 'ctr cannot reach containerd: all layers come from the registry\n'
+note_tagged_images
 pull_images "$kubeadm"
 # Without their layers, these would only load the registry: not every host runs each of them.
 [ -n "$loaded" ] || exit 0

@@ -1,5 +1,5 @@
 # Runs a script of an image. What it changes in managed files is not drift.
-# Uses: ports picture kubelet
+# Uses: ports picture kubelet images
 # Inputs: cwd joined hardened ports in/command in/env
 
 # Files of running programs can't be overwritten, so kubelet stops first. Its pods go on.
@@ -17,6 +17,7 @@ if [ -n "$joined" ]; then
 		crictl ps -q | xargs -r crictl stop --timeout 20 >/dev/null && crictl pods -q | xargs -r crictl rmp -f >/dev/null ||
 			printf 'restarting pods: some could not be stopped\n'
 	fi
+	stop_replaced_containers || printf 'restarting containers of replaced images: some could not be stopped\n'
 	[ -z "$hardened" ] || protect_node_files
 	(restart_kubelet) || [ "$rc" != 0 ] || rc=1
 fi

@@ -6,4 +6,5 @@
 put_all "$R" || fail "saving the entries of /etc/hosts for the next boot: the disk may be full: $(disk_usage "$S")"
 if unit_exists kubelet.service && grep -q /kubelet.service.d/ in/moves; then systemctl daemon-reload; fi
 write_hosts "" || fail "writing /etc/hosts: the disk may be full, or the file is not writable"
+! command -v nscd >/dev/null 2>&1 || nscd -i hosts 2>/dev/null # it keeps names for an hour
 update_pod_copies || fail "updating the copies of /etc/hosts in pods on the host's network: the disk may be full"

@@ -43,8 +43,22 @@ section resolv
 cat "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf" 2>/dev/null
 # Only our block of /etc/hosts: the file may have any size. A block without an end marker is invalid, and its size is limited too.
 section hosts
-awk '$0 == "# BEGIN sealcluster" { ours = 1 } !ours { next } (size += length($0) + 1) > 1048576 { exit } { print }
-	$0 == "# END sealcluster" { exit }' "$R/etc/hosts" 2>/dev/null
+# The second pass looks for a line that gives one of our names another address.
+awk -v mark="$N" 'function plain(name) { name = tolower(name); sub(/\.?\r?$/, "", name); return name }
+	NR == FNR {
+		if ($0 == "# BEGIN sealcluster" && !size) inside = 1
+		if (!inside) next
+		if ((size += length($0) + 1) > 1048576) exit
+		print
+		if ($0 == "# END sealcluster") inside = 0; else if (NF == 2) ours[plain($2)] = $1
+		next
+	}
+	$0 == "# BEGIN sealcluster" { block = 1 }
+	$0 == "# END sealcluster" { block = 0 }
+	!block {
+		sub(/#.*/, "")
+		for (i = 2; i <= NF; i++) if (plain($i) in ours && ours[plain($i)] != $1) { printf "\n=%s hosts-overridden\n", mark; exit }
+	}' "$R/etc/hosts" "$R/etc/hosts" 2>/dev/null
 section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
@@ -96,6 +110,8 @@ if [ -r "$S/store/.boot" ] && read -r line <"$S/store/.boot" && [ "$line" = "$bo
 		[ -f "$f" ] && printf '%s\n' "${f##*/}"
 	done
 fi
+section moved-tags
+[ -r "$S/registry/moved" ] && cat "$S/registry/moved"
 section managed
 [ -r "$S/managed" ] && cat "$S/managed"
 section digests
@@ -216,6 +232,24 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	done
 	section routes
 	cat "$R/proc/net/route" 2>/dev/null
+	section route-tables
+	ip -4 route show table all 2>/dev/null | grep ' table ' | head -n 5000
+	section swap
+	sed -n 's/^SwapTotal: *\([0-9]*\).*/\1/p' "$R/proc/meminfo"
+	section name-sources
+	sed -n 's/#.*//; s/^ *hosts: *//p' "$R/etc/nsswitch.conf" 2>/dev/null
+	section noexec
+	for directory in /var/lib/sealos /var/lib/sealcluster /opt/cni/bin /usr/bin; do
+		real=$(readlink -m "$R$directory")/ awk '{ point = $2 == "/" ? "/" : $2 "/" }
+			index(ENVIRON["real"], point) == 1 && length(point) >= longest { longest = length(point); options = $4 }
+			END { exit options !~ /(^|,)noexec(,|$)/ }' /proc/mounts && printf '%s\n' "$directory"
+	done
+	section occupied
+	for directory in /var/lib/etcd /var/lib/containerd /var/lib/kubelet; do
+		# Of kubelet's directory only a whole disk matters: single files in it are saved when it is emptied.
+		[ "$directory" != /var/lib/kubelet ] || [ -L "$R$directory" ] || grep -q -F " $R$directory " /proc/mounts || continue
+		find "$R$directory/" -mindepth 1 -maxdepth 1 ! -name lost+found -printf "$directory/%f\n" -quit 2>/dev/null
+	done
 	section leftovers
 	for f in "$R"/etc/kubernetes/*.conf "$R"/etc/kubernetes/manifests/* "$R/var/lib/kubelet/config.yaml" "$R/var/lib/etcd/member" \
 		"$R"/etc/cni/net.d/*.conf* "$R/etc/rancher" "$R/var/lib/rancher" "$R/var/lib/k0s" "$R/var/run/docker.sock" \

@@ -188,7 +188,7 @@ report() {
 	fi
 	section out
 	[ ! -s "$d/out" ] || head -c 4194304 "$d/out"
-	if [ "$rc" = 0 ] && [ -n "$final" ] && ! [ -e "$S/owner" ]; then rm -rf "$S"; fi
+	if [ "$rc" = 0 ] && [ -n "$final" ] && ! [ -e "$S/owner" ]; then find "$S/" -mindepth 1 -delete && rmdir "$S" 2>/dev/null; fi
 	section end
 }
 

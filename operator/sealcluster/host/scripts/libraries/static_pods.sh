@@ -1,0 +1,135 @@
+# Watches the control plane's static pods while kubeadm runs. kubeadm waits minutes for a pod that crashes at its start, and does not
+# say why. Only pods whose manifests have changed count: one that crashed before may be about to be repaired.
+watched_pods='etcd kube-apiserver kube-controller-manager kube-scheduler'
+pod_manifests=$R/etc/kubernetes/manifests
+
+# watching_pods <command>...: runs the command, and ends it when a pod keeps crashing. Sets `crashed` to that pod. Its last lines
+# then end the log, and the function fails even if the command did not: kubeadm does not wait for every pod.
+watching_pods() {
+	crashed=''
+	rm -rf in/pods && mkdir in/pods || return 1
+	for pod in $watched_pods; do
+		[ ! -e "$pod_manifests/$pod.yaml" ] || cp -p "$pod_manifests/$pod.yaml" in/pods/ || return 1
+	done
+	control_plane_containers -a >in/pods/seen
+	"$@" &
+	watched=$!
+	(
+		until [ -s in/pods/crashing ]; do sleep 2 && look_at_pods; done
+		kill_tree "$watched"
+	) >/dev/null 2>&1 &
+	watcher=$!
+	wait "$watched" 2>/dev/null
+	watched_rc=$?
+	kill_tree "$watcher"
+	wait "$watcher" 2>/dev/null
+	[ "$watched_rc" != 0 ] || await_doubtful_pods
+	[ "$watched_rc" != 0 ] || [ -s in/pods/crashing ] || return 0
+	[ -s in/pods/crashing ] && read -r crashed <in/pods/crashing || crashed=$(pod_that_ended_twice)
+	[ -n "$crashed" ] || return "$watched_rc"
+	report_crash "$crashed" >&2
+	return 1
+}
+
+# control_plane_containers <option of crictl ps>...
+control_plane_containers() {
+	timeout 10 crictl ps -q --label io.kubernetes.pod.namespace=kube-system "$@" 2>/dev/null
+}
+
+# Notes the containers that have failed since the last look. A pod is crashing when its third container too has failed within 10 seconds
+# of its start: kubelet starts that one after about 15. Slower failures are normal while etcd or the API server is starting.
+look_at_pods() {
+	for ended in $(control_plane_containers -a --state exited | grep -v -x -F -f in/pods/seen); do
+		status=$(timeout 10 crictl inspect "$ended" 2>/dev/null) || continue
+		pod=$(status_field io.kubernetes.container.name)
+		if [ "$(status_field exitCode)" != 0 ] && pod_has_changed "$pod"; then note_failure "$pod" "$ended"; fi
+		printf '%s\n' "$ended" >>in/pods/seen
+	done
+}
+
+# status_field <name>: the text or number with this name in the JSON in $status.
+status_field() {
+	printf '%s\n' "$status" | sed -n "s/^ *\"$1\": *//p" | sed 's/,$//; s/^"\(.*\)"$/\1/; q'
+}
+
+pod_has_changed() {
+	case " $watched_pods " in
+	*" $1 "*) ! cmp -s "$pod_manifests/$1.yaml" "in/pods/$1.yaml" ;;
+	*) false ;;
+	esac
+}
+
+# note_failure <pod> <container>: keeps its log, because kubelet removes the container soon. One that could not start has a message instead.
+note_failure() {
+	said=$(timeout 10 crictl logs --tail 400 "$2" 2>&1) || said=''
+	[ -n "$said" ] || said=$(status_field message)
+	[ -z "$said" ] || printf '%s\n' "$said" >"in/pods/$1.log"
+	status_field exitCode >>"in/pods/$1.codes"
+	began=$(date -d "$(status_field startedAt)" +%s) && finished=$(date -d "$(status_field finishedAt)" +%s) || return 0
+	[ "$began" -le 0 ] || [ $((finished - began)) -lt 10 ] || return 0
+	restarts=$(status_field io.kubernetes.container.restartCount)
+	if [ -e "in/pods/$1.quick" ] && number "$restarts" && [ "$restarts" -ge 2 ]; then printf '%s\n' "$1" >>in/pods/crashing; fi
+	: >"in/pods/$1.quick"
+}
+
+# Waits until each pod that has failed at its start runs, or is crashing.
+await_doubtful_pods() {
+	for _ in $(seq 20); do
+		look_at_pods
+		doubtful=''
+		for pod in $watched_pods; do
+			[ ! -e "in/pods/$pod.quick" ] || [ -n "$(control_plane_containers --name "^$pod\$")" ] || doubtful=$pod
+		done
+		[ -n "$doubtful" ] && ! [ -s in/pods/crashing ] || return 0
+		sleep 2
+	done
+}
+
+# The pods need each other in this order, so the first one is the likeliest cause.
+pod_that_ended_twice() {
+	for pod in $watched_pods; do
+		[ -e "in/pods/$pod.codes" ] && [ "$(wc -l <"in/pods/$pod.codes")" -ge 2 ] && printf '%s\n' "$pod" && return
+	done
+}
+
+# report_crash <pod>: its last lines, then one line with the cause. A help text may follow the cause in the log.
+report_crash() {
+	touch "in/pods/$1.log"
+	printf 'last lines of the container %s:\n' "$1"
+	tail -n 15 "in/pods/$1.log" | cut -c 1-1000
+	cause=$(grep -E '^(Error:|panic:|F[0-9]{4} |flag provided but not defined|invalid value)|"level":"(fatal|panic)"' "in/pods/$1.log" | tail -n 1)
+	[ -n "$cause" ] || cause=$(grep . "in/pods/$1.log" | tail -n 1)
+	printf '%s keeps crashing (exit code %s): %.1000s\n' "$1" "$(tail -n 1 "in/pods/$1.codes")" "${cause:-it printed nothing}"
+}
+
+# kill_tree <process>: kills it and its descendants.
+kill_tree() {
+	kill -STOP "$1" 2>/dev/null || return 0
+	# shellcheck disable=SC2013 # the paths are words
+	for child in $(grep -l -s "^PPid:.$1\$" /proc/[0-9]*/status | cut -d / -f 3); do
+		kill_tree "$child"
+	done
+	kill -KILL "$1" 2>/dev/null
+}
+
+# Puts back the manifests from before `watching_pods`, as kubeadm would have after its timeout. Like kubeadm, it keeps a new etcd
+# that works: its data may not fit the old one any more.
+roll_back_pods() {
+	for pod in $watched_pods; do
+		[ -e "in/pods/$pod.yaml" ] && pod_has_changed "$pod" || continue
+		[ "$pod" != etcd ] || [ "$crashed" = etcd ] || ! [ -e "$pod_manifests/etcd.yaml" ] || continue
+		new=$R/etc/kubernetes/.sealcluster.manifest
+		cp -p "in/pods/$pod.yaml" "$new" && sync "$new" && mv "$new" "$pod_manifests/$pod.yaml" || return 1
+	done
+	: >"$S/rolled-back"
+}
+
+# After a rollback, waits until the API server is back. Otherwise the next attempt would fail for that, and hide the cause.
+await_rollback() {
+	[ -e "$S/rolled-back" ] || return 0
+	for _ in $(seq 45); do
+		kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 3s get --raw /readyz >/dev/null 2>&1 && break
+		sleep 2
+	done
+	rm -f "$S/rolled-back"
+}

@@ -1,0 +1,28 @@
+"""A line of the preflight report."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+ERROR, WARNING = "error", "warning"
+HOST, CLUSTER = "host", "cluster"
+
+
+class Check(NamedTuple):
+    """One line of the report. A tuple, because each pass makes some twenty for every host and a frozen dataclass takes twice as long."""
+
+    host: str
+    id: str
+    ok: bool
+    message: str
+    reason: str = "PreflightFailed"
+    value: str = ""
+    limit: str = ""
+    remedy: str = ""
+    level: str = ERROR
+    scope: str = HOST
+
+    @property
+    def blocks(self) -> bool:
+        """True if it excludes the host, or blocks the whole cluster."""
+        return not self.ok and self.level == ERROR
