@@ -458,10 +458,10 @@ spec:
                   description: Change to a file of the images, made before the file is sent to the hosts.
                   properties:
                     path:
-                      description: Path of the file, relative to the root of the image. No part of the path may start with
-                        a dot. Files in registry/ cannot be changed.
+                      description: Path of the file, relative to the root of the image. It must not start with a dot, or contain
+                        . or .. as a part. Files in registry/ cannot be changed.
                       maxLength: 512
-                      pattern: ^[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*(/[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*)*$
+                      pattern: ^[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*(/\.?[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*)*$
                       type: string
                     match:
                       maxLength: 63
@@ -700,17 +700,18 @@ spec:
                   validity:
                     default: 10y
                     description: 'Lifetime of certificates issued from now on, at most caValidity. They are renewed after
-                      two thirds of it. A number and one unit: y (365 days), w, d, h, m (minutes) or s. Default: 10y.'
-                    maxLength: 6
-                    pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                      two thirds of it. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s. Default:
+                      10y.'
+                    maxLength: 32
+                    pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                     type: string
                   caValidity:
                     default: 100y
-                    description: 'Lifetime of the certificate authorities. A number and one unit: y (365 days), w, d, h, m
-                      (minutes) or s. Cannot be changed once the first host is being set up: the certificate authorities are
-                      created only once. Default: 100y.'
-                    maxLength: 6
-                    pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                    description: 'Lifetime of the certificate authorities. Numbers with units, such as 1h30m: y (365 days),
+                      w, d, h, m (minutes) or s. Cannot be changed once the first host is being set up: the certificate authorities
+                      are created only once. Default: 100y.'
+                    maxLength: 32
+                    pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                     type: string
                   extraSANs:
                     description: Additional DNS names, in lower case, and IPv4 addresses (subject alternative names) in the
@@ -731,10 +732,10 @@ spec:
                     properties:
                       interval:
                         default: 6h
-                        description: 'Time between two snapshots of a control-plane host. A number and one unit: y (365 days),
-                          w, d, h, m (minutes) or s. Default: 6h.'
-                        maxLength: 6
-                        pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                        description: 'Time between two snapshots of a control-plane host. Numbers with units, such as 1h30m:
+                          y (365 days), w, d, h, m (minutes) or s. Default: 6h.'
+                        maxLength: 32
+                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
                       keep:
                         default: 5
@@ -825,8 +826,8 @@ spec:
                         minimum: 1
                         type: integer
                       maxAge:
-                        maxLength: 6
-                        pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                        maxLength: 32
+                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
                         description: 'Also delete backups that are older than the newest one by more than this time. Default:
                           the number alone decides.'
@@ -855,10 +856,10 @@ spec:
                       timeout:
                         default: 5m
                         description: 'How long evictions may fail before manual action is requested (reason DrainBlocked).
-                          SealCluster keeps retrying. A number and one unit: y (365 days), w, d, h, m (minutes) or s. Default:
-                          5m.'
-                        maxLength: 6
-                        pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                          SealCluster keeps retrying. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes)
+                          or s. Default: 5m.'
+                        maxLength: 32
+                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
                       deleteEmptyDirData:
                         default: true
@@ -885,10 +886,10 @@ spec:
                           pattern: ^\S+( \S+){4}$
                           type: string
                         duration:
-                          description: 'How long the window stays open. A number and one unit: y (365 days), w, d, h, m (minutes)
-                            or s.'
-                          maxLength: 6
-                          pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                          description: 'How long the window stays open. Numbers with units, such as 1h30m: y (365 days), w,
+                            d, h, m (minutes) or s.'
+                          maxLength: 32
+                          pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                           type: string
                         timeZone:
                           default: UTC
@@ -936,10 +937,10 @@ spec:
                         type: object
                       timeout:
                         default: 30m
-                        description: 'How long the script may run on a host. A number and one unit: y (365 days), w, d, h,
-                          m (minutes) or s. Default: 30m.'
-                        maxLength: 6
-                        pattern: ^[1-9][0-9]{0,4}(y|w|d|h|m|s)$
+                        description: 'How long the script may run on a host. Numbers with units, such as 1h30m: y (365 days),
+                          w, d, h, m (minutes) or s. Default: 30m.'
+                        maxLength: 32
+                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
                     required:
                     - configMapKeyRef

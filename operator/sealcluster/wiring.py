@@ -13,6 +13,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sealcluster.backup.store import S3Backups
+from sealcluster.core import user_text
+from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, Endpoint, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
@@ -78,7 +80,7 @@ class Adapters:
                 archive_directory=self.archives,
                 allow_local_addresses=self.archives is None,
                 plain_http=frozenset(self.insecure_registries),
-                extra_ca=self.extra_ca.read_text() if self.extra_ca else "",
+                extra_ca=_certificates(self.extra_ca) if self.extra_ca else "",
                 proxy=self.proxy,
                 no_proxy=frozenset(self.no_proxy),
                 mirror=self.mirror,
@@ -115,3 +117,10 @@ class Adapters:
         await self.hosts.close()
         await self.workloads.close()
         await self.images.close()
+
+
+def _certificates(path: Path) -> str:
+    try:
+        return user_text.read(path)
+    except ValueError as error:
+        raise TerminalError(f"reading the certificates in {path}: {error}", reason="InvalidSpec") from None

@@ -1,12 +1,12 @@
 """The SealCluster object."""
 
 from collections.abc import Mapping
-from typing import Annotated, Literal
+from typing import Literal
 
-from pydantic import ConfigDict, Field, StringConstraints
+from pydantic import ConfigDict, Field
 
 from sealcluster.api.base import ApiModel
-from sealcluster.api.scalars import DNS_LABEL_PATTERN
+from sealcluster.api.scalars import DnsLabel
 from sealcluster.api.spec import SealClusterSpec
 from sealcluster.api.status import SealClusterStatus
 
@@ -54,7 +54,7 @@ class Metadata(ApiModel):
 
     model_config = ConfigDict(extra="ignore")
 
-    name: Annotated[str, StringConstraints(pattern=DNS_LABEL_PATTERN, max_length=63)]
+    name: DnsLabel
     """Name of the cluster. Its Secrets and files are named after it."""
 
     namespace: str | None = None

@@ -3,21 +3,37 @@
 from enum import StrEnum
 from typing import Annotated
 
-from pydantic import Field, Strict, StringConstraints
+from pydantic import Field, Strict
 
 from sealcluster.api.base import ApiModel
+from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.scalars import Duration
 
 S3Endpoint = Annotated[
-    str, StringConstraints(pattern=r"^https?://[a-zA-Z0-9]([-.a-zA-Z0-9]*[a-zA-Z0-9])?(:[0-9]{1,5})?/?$", max_length=253)
+    str,
+    matching(
+        r"^https?://[a-zA-Z0-9]([-.a-zA-Z0-9]*[a-zA-Z0-9])?(:[0-9]{1,5})?/?$",
+        "must be a URL without a path, such as https://s3.example.com",
+        max_length=253,
+    ),
 ]
 """URL of an S3 server, without a path."""
 
-BucketName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$", max_length=63)]
+BucketName = Annotated[
+    str,
+    matching(
+        r"^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$",
+        "must consist of 3 to 63 lower-case letters, digits, '-' and '.'",
+        max_length=63,
+    ),
+]
 """Name of an S3 bucket."""
 
-AgeRecipient = Annotated[str, StringConstraints(pattern=r"^age1[02-9ac-hj-np-z]{58}$", max_length=62)]
+AgeRecipient = Annotated[
+    str,
+    matching(r"^age1[02-9ac-hj-np-z]{58}$", "must be a public key of age (age1…), as age-keygen prints it", max_length=62),
+]
 """Public key of age, as `age-keygen` prints it."""
 
 
@@ -25,7 +41,8 @@ class Snapshots(ApiModel):
     """Snapshots of etcd on the disks of the control-plane hosts. Each one is restored on trial before it counts."""
 
     interval: Duration = "6h"
-    """Time between two snapshots of a control-plane host. A number and one unit: y (365 days), w, d, h, m (minutes) or s."""
+    """Time between two snapshots of a control-plane host.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     keep: Annotated[int, Strict(), Field(ge=1, le=100)] = 5
     """Number of snapshots that each control-plane host keeps."""
@@ -50,10 +67,17 @@ class Backup(ApiModel):
     addressing_style: AddressingStyle | None = None
     """Path: ENDPOINT/BUCKET. VirtualHost: BUCKET.ENDPOINT, which Alibaba's OSS and Tencent's COS demand. Default: Path."""
 
-    prefix: Annotated[str, StringConstraints(pattern=r"^([-._a-zA-Z0-9]+(/[-._a-zA-Z0-9]+)*)?$", max_length=256)] = ""
+    prefix: Annotated[
+        str,
+        matching(
+            r"^([-._a-zA-Z0-9]+(/[-._a-zA-Z0-9]+)*)?$",
+            "must be a path such as backups/clusters, without '/' at its start or end",
+            max_length=256,
+        ),
+    ] = ""
     """Folder in the bucket. Several clusters may share it: each one has a folder of its own inside."""
 
-    region: Annotated[str, StringConstraints(pattern=r"^[-a-zA-Z0-9]+$", max_length=64)] = "us-east-1"
+    region: Annotated[str, matching(r"^[-a-zA-Z0-9]+$", "must consist of letters, digits and '-'", max_length=64)] = "us-east-1"
     """Region of the bucket. Most servers of your own accept the default."""
 
     credentials_secret_ref: SecretRef

@@ -6,10 +6,11 @@ from typing import Annotated, ClassVar
 from pydantic import Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
+from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef
-from sealcluster.api.scalars import DNS_LABEL_PATTERN, Env
+from sealcluster.api.scalars import DnsLabel, Env
 
-ImageName = Annotated[str, StringConstraints(pattern=DNS_LABEL_PATTERN, max_length=63)]
+ImageName = DnsLabel
 """Name of an entry of spec.images."""
 
 IMAGE_REF_PATTERN = (
@@ -20,7 +21,15 @@ IMAGE_REF_PATTERN = (
 BUILT_IN_PATTERN = r"^(kubernetes|flannel)(:[^/@]*)?$"
 """Short names of the images that SealCluster assembles itself."""
 
-ImageRef = Annotated[str, StringConstraints(pattern=IMAGE_REF_PATTERN, min_length=1, max_length=1024)]
+ImageRef = Annotated[
+    str,
+    matching(
+        IMAGE_REF_PATTERN,
+        "must be an image such as registry.example/kubernetes:v1.34.4 (without https://) or oci-archive:FILE",
+        min_length=1,
+        max_length=1024,
+    ),
+]
 
 
 class ClusterImage(ApiModel):
@@ -107,9 +116,15 @@ class ConfigFile(ApiModel):
     )
 
     path: Annotated[
-        str, StringConstraints(pattern=r"^[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*(/[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*)*$", max_length=512)
+        str,
+        matching(
+            r"^[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*(/\.?[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*)*$",
+            "must be a path inside the image, such as etc/config.toml, without spaces, '..' or a leading '/' or '.'",
+            max_length=512,
+        ),
     ]
-    """Path of the file, relative to the root of the image. No part of the path may start with a dot. Files in registry/ cannot be changed."""
+    """Path of the file, relative to the root of the image. It must not start with a dot, or contain . or .. as a part.
+    Files in registry/ cannot be changed."""
 
     match: ImageName | None = None
     """Name of the image to change, from spec.images. Default: all images."""

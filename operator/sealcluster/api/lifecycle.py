@@ -4,9 +4,10 @@ import re
 from enum import StrEnum
 from typing import Annotated
 
-from pydantic import AfterValidator, Field, Strict, StringConstraints
+from pydantic import AfterValidator, Field, Strict
 
 from sealcluster.api.base import ApiModel, Immutable, ScalarRule
+from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef
 from sealcluster.api.scalars import MAX_HOSTS, Duration, Flag
 
@@ -22,14 +23,25 @@ class Certificates(ApiModel):
     """Lifetime and names of the control plane's certificates."""
 
     validity: Duration = "10y"
-    """Lifetime of certificates issued from now on, at most caValidity. They are renewed after two thirds of it. A number and one
-    unit: y (365 days), w, d, h, m (minutes) or s."""
+    """Lifetime of certificates issued from now on, at most caValidity. They are renewed after two thirds of it.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     ca_validity: Annotated[Duration, Immutable("the certificate authorities are created only once")] = "100y"
-    """Lifetime of the certificate authorities. A number and one unit: y (365 days), w, d, h, m (minutes) or s."""
+    """Lifetime of the certificate authorities.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     extra_sans: Annotated[
-        tuple[Annotated[str, StringConstraints(pattern=r"^(\*\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?$", max_length=253)], ...],
+        tuple[
+            Annotated[
+                str,
+                matching(
+                    r"^(\*\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?$",
+                    "must be an IPv4 address or a DNS name, such as api.example.com or *.example.com",
+                    max_length=253,
+                ),
+            ],
+            ...,
+        ],
         Field(max_length=64),
     ] = ()
     """Additional DNS names, in lower case, and IPv4 addresses (subject alternative names) in the API servers' certificates. New ones are applied
@@ -40,8 +52,8 @@ class Drain(ApiModel):
     """How a Node is drained before its host is removed."""
 
     timeout: Duration = "5m"
-    """How long evictions may fail before manual action is requested (reason DrainBlocked). SealCluster keeps retrying. A number and one
-    unit: y (365 days), w, d, h, m (minutes) or s."""
+    """How long evictions may fail before manual action is requested (reason DrainBlocked). SealCluster keeps retrying.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     delete_empty_dir_data: Flag = True
     """Whether to evict pods with emptyDir volumes, whose data is then lost. If false, such pods block the drain."""
@@ -58,7 +70,8 @@ class Task(ApiModel):
     changes, and after an interruption. It must not reboot the host; to ask for a reboot, it creates the file /run/reboot-required."""
 
     timeout: Duration = "30m"
-    """How long the script may run on a host. A number and one unit: y (365 days), w, d, h, m (minutes) or s."""
+    """How long the script may run on a host.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
 
 class Reboot(StrEnum):
@@ -71,14 +84,25 @@ class Reboot(StrEnum):
 class Window(ApiModel):
     """Time in which updates may begin."""
 
-    schedule: Annotated[str, StringConstraints(pattern=r"^\S+( \S+){4}$", max_length=128)]
+    schedule: Annotated[
+        str,
+        matching(
+            r"^\S+( \S+){4}$",
+            "must be the five fields of cron with one space between them, such as 0 22 * * sat",
+            max_length=128,
+        ),
+    ]
     """Times at which the window opens, in cron's format as in CronJobs: minute, hour, day of the month, month and day of the week. For example,
     0 22 * * sat means Saturdays at 22:00."""
 
     duration: Duration
-    """How long the window stays open. A number and one unit: y (365 days), w, d, h, m (minutes) or s."""
+    """How long the window stays open.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
-    time_zone: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9_+-]+(/[A-Za-z0-9_+-]+)*$", max_length=64)] = "UTC"
+    time_zone: Annotated[
+        str,
+        matching(r"^[A-Za-z0-9_+-]+(/[A-Za-z0-9_+-]+)*$", "must be a time zone such as Europe/Berlin", max_length=64),
+    ] = "UTC"
     """Time zone of the schedule, such as Europe/Berlin."""
 
 

@@ -7,14 +7,7 @@ from pydantic import ValidationError
 
 from sealcluster.api.cluster import SealCluster
 from sealcluster.api.field_errors import FieldError, InvalidSealCluster
-
-_MESSAGES = {
-    "missing": "is required",
-    "extra_forbidden": "is not a field of SealCluster v1alpha1: check its spelling and indentation",
-    "bool_type": "must be true or false",
-    "string_type": "must be text: put it in quotes",
-    "int_type": "must be a whole number without quotes",
-}
+from sealcluster.api.messages import message
 
 
 def parse(manifest: Mapping[str, Any]) -> SealCluster:
@@ -22,10 +15,10 @@ def parse(manifest: Mapping[str, Any]) -> SealCluster:
     try:
         return SealCluster.model_validate(manifest)
     except ValidationError as error:
-        details = error.errors(include_url=False, include_input=False, include_context=False)
+        details = error.errors(include_url=False, include_input=False)
         parents = {detail["loc"][:-depth] for detail in details for depth in range(1, len(detail["loc"]))}
         raise InvalidSealCluster(
-            _field_error(detail["loc"], detail["type"], detail["msg"])
+            _field_error(detail["loc"], detail["type"], message(detail["type"], detail.get("ctx", {}), detail["msg"]))
             for detail in details
             if detail["type"] != "too_short" or detail["loc"] not in parents  # pydantic does not count invalid items
         ) from None
@@ -33,11 +26,10 @@ def parse(manifest: Mapping[str, Any]) -> SealCluster:
 
 def _field_error(location: tuple[int | str, ...], kind: str, text: str) -> FieldError:
     path = _field_path(location)
-    message = _MESSAGES.get(kind, text.removeprefix("Value error, "))
-    field, colon, rest = message.partition(": ")
+    field, colon, rest = text.partition(": ")
     if kind == "value_error" and colon and " " not in field:  # from a Rule that names a field
         return FieldError(f"{path}.{field}" if path else field, rest)
-    return FieldError(path or "the object", message)
+    return FieldError(path or "the object", text)
 
 
 def _field_path(location: tuple[int | str, ...]) -> str:

@@ -13,6 +13,7 @@ from typing import Annotated, Any
 from pydantic import AfterValidator, BeforeValidator, Field, Strict, StringConstraints
 
 from sealcluster.api.base import ScalarRule
+from sealcluster.api.messages import matching
 
 MAX_HOSTS = 2000
 """Hosts of a SealCluster. With more, the object and its status would not fit into etcd of the management cluster."""
@@ -23,7 +24,7 @@ MAX_NAME_IN_CERTIFICATE = 52
 _LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 DNS_LABEL_PATTERN = f"^{_LABEL}$"
 DNS_NAME_PATTERN = rf"^{_LABEL}(\.{_LABEL})*$"
-DURATION_PATTERN = "^[1-9][0-9]{0,4}(y|w|d|h|m|s)$"
+DURATION_PATTERN = "^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$"
 _CERTIFICATE_DNS_NAME = re.compile(rf"(\*\.)?{_LABEL}(\.{_LABEL})*")
 SECRET_KEY_PATTERN = "^[-._a-zA-Z0-9]+$"
 
@@ -84,16 +85,23 @@ IPv4Subnet = Annotated[
 ]
 """IPv4 network in CIDR notation."""
 
-HostName = Annotated[str, StringConstraints(pattern=DNS_NAME_PATTERN, max_length=63)]
+_NAME_MESSAGE = "must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter or digit"
+_LABEL_MESSAGE = "must consist of lower-case letters, digits and '-', and begin and end with a letter or digit"
+_DURATION_MESSAGE = "must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more than zero"
+
+DnsLabel = Annotated[str, matching(DNS_LABEL_PATTERN, _LABEL_MESSAGE, max_length=63)]
+"""DNS name without dots."""
+
+HostName = Annotated[str, matching(DNS_NAME_PATTERN, _NAME_MESSAGE, max_length=63)]
 """Name of a Node. At most 63 characters, because it is also a label value."""
 
-DnsName = Annotated[str, StringConstraints(pattern=DNS_NAME_PATTERN, max_length=253)]
+DnsName = Annotated[str, matching(DNS_NAME_PATTERN, _NAME_MESSAGE, max_length=253)]
 """DNS name in lower case."""
 
-ObjectName = Annotated[str, StringConstraints(pattern=DNS_NAME_PATTERN, max_length=253)]
+ObjectName = Annotated[str, matching(DNS_NAME_PATTERN, _NAME_MESSAGE, max_length=253)]
 """Name of a Secret or ConfigMap in the namespace of the SealCluster."""
 
-SecretKey = Annotated[str, StringConstraints(pattern=SECRET_KEY_PATTERN, max_length=253)]
+SecretKey = Annotated[str, matching(SECRET_KEY_PATTERN, "must consist of letters, digits, '-', '_' and '.'", max_length=253)]
 """Key of a Secret or ConfigMap."""
 
 Port = Annotated[int, Strict(), Field(ge=1, le=65535)]
@@ -102,17 +110,17 @@ Port = Annotated[int, Strict(), Field(ge=1, le=65535)]
 Flag = Annotated[bool, Strict()]
 """Boolean. Texts such as "yes" are refused."""
 
-Duration = Annotated[str, StringConstraints(pattern=DURATION_PATTERN, max_length=6)]
-"""A number and one unit, such as 10y or 5m. `duration` parses it."""
+Duration = Annotated[str, matching(DURATION_PATTERN, _DURATION_MESSAGE, max_length=32)]
+"""Numbers with units, such as 10y or 1h30m. `duration` parses it."""
 
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 7 * 86_400, "y": 365 * 86_400}
 
 
 def duration(text: str) -> timedelta:
-    """Parses `10y`, `2w`, `30d`, `12h`, `5m` or `90s`. A year has 365 days, as in certificates."""
+    """Parses `10y`, `2w`, `30d`, `12h`, `90s` or `1h30m`. A year has 365 days, as in certificates."""
     if re.fullmatch(DURATION_PATTERN, text) is None:
-        raise ValueError(f"reading duration {text!r}: want a number and one of y, w, d, h, m, s, such as 10y or 5m")
-    return timedelta(seconds=int(text[:-1]) * _SECONDS[text[-1]])
+        raise ValueError(f"reading duration {text!r}: want a number and one of y, w, d, h, m, s, such as 10y, 5m or 1h30m")
+    return timedelta(seconds=sum(int(number) * _SECONDS[unit] for number, unit in re.findall("([0-9]+)(.)", text)))
 
 
 def _without_nulls(data: Any) -> Any:

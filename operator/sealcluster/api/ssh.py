@@ -3,13 +3,19 @@
 from enum import StrEnum
 from typing import Annotated
 
-from pydantic import StringConstraints
-
 from sealcluster.api.base import ApiModel
+from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.scalars import DnsName, Port
 
-UserName = Annotated[str, StringConstraints(pattern=r"^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$", max_length=32)]
+UserName = Annotated[
+    str,
+    matching(
+        r"^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$",
+        "must be a login name: letters, digits, '-', '_' and '.', not beginning with a digit",
+        max_length=32,
+    ),
+]
 """Login name on a host."""
 
 

@@ -19,7 +19,7 @@ from typing import IO, Any, TypeVar
 
 import pyrage
 
-from sealcluster.core import backup_content
+from sealcluster.core import backup_content, user_text
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.ports import Database, Records
 
@@ -187,11 +187,11 @@ def read_identities(path: Path) -> list[pyrage.x25519.Identity]:
     """The private keys in an identity file, as `age-keygen` writes it. Raises TerminalError if there is none."""
     doing = f"reading the identity file {path}"
     try:
-        lines = path.read_text(encoding="utf-8").splitlines()
+        lines = user_text.read(path).splitlines()
         keys = [line.strip() for line in lines if line.strip() and not line.startswith("#")]
         found = [pyrage.x25519.Identity.from_str(key) for key in keys]
-    except (OSError, UnicodeDecodeError) as error:
-        raise TerminalError(f"{doing}: {getattr(error, 'strerror', None) or 'it is not a text file'}", reason="InvalidSpec") from None
+    except (OSError, ValueError) as error:
+        raise TerminalError(f"{doing}: {getattr(error, 'strerror', None) or error}", reason="InvalidSpec") from None
     except pyrage.IdentityError:  # its message may quote the key
         raise TerminalError(f"{doing}: it holds a line that is no private key of age (AGE-SECRET-KEY-1…)", reason="InvalidSpec") from None
     if not found:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 from urllib.parse import urlsplit
 
+from sealcluster.cli.input.text_files import read_documents, unreadable
 from sealcluster.cli.state.records import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostTarget, Management
@@ -152,8 +153,19 @@ def default_kubeconfigs() -> list[Path]:
     return [Path(p) for p in os.environ.get("KUBECONFIG", "").split(os.pathsep) if p] or [Path.home() / ".kube/config"]
 
 
+def read_kubeconfig(path: Path) -> dict[str, Any]:
+    """Returns the content of a kubeconfig file. Raises TerminalError."""
+    documents = read_documents(path, "the kubeconfig") or [{}]
+    if not isinstance(documents[0], dict):
+        raise unreadable(path, "the kubeconfig", "it is no kubeconfig")
+    return documents[0]
+
+
 def _check_kubeconfig(kubeconfig: Path | None) -> None:
-    """Raises TerminalError if the file does not exist or, without one, if none of kubectl's files exists."""
+    """Raises TerminalError if the file cannot be read or, without one, if none of kubectl's files exists."""
+    for path in [kubeconfig] if kubeconfig else default_kubeconfigs():
+        if path.is_file():
+            read_kubeconfig(path)  # the client library reads it without limits
     if kubeconfig is not None and not kubeconfig.is_file():
         raise TerminalError(f"reading the kubeconfig {kubeconfig}: no such file", reason="InvalidSpec")
     if kubeconfig is None and not any(path.is_file() for path in default_kubeconfigs()):

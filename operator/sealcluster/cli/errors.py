@@ -13,7 +13,7 @@ import typer
 import typer.core
 
 from sealcluster.api import InvalidSealCluster
-from sealcluster.cli import log_files
+from sealcluster.cli import habits, log_files
 from sealcluster.core.errors import SealError, TerminalError
 
 log = logging.getLogger("sealcluster.cli")
@@ -45,6 +45,12 @@ def exit_code(error: SealError) -> int:
 
 class ErrorHandlingGroup(typer.core.TyperGroup):
     """The root command: runs a subcommand and reports the error that stopped it."""
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Finds the subcommand. For one of sealos or kubectl, says what to type instead."""
+        if args and args[0] in habits.COMMANDS and args[0] not in self.commands and not ctx.resilient_parsing:
+            ctx.fail(f"There is no command {args[0]}: {habits.COMMANDS[args[0]]}.")
+        return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: Any) -> Any:
         """Runs the subcommand. Raises only what typer itself turns into an exit code."""

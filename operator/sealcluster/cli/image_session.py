@@ -11,6 +11,7 @@ import typer
 
 from sealcluster.cli.context import Context
 from sealcluster.cli.environment import network_settings
+from sealcluster.cli.input import text_files
 from sealcluster.cli.options import RegistryOptions
 from sealcluster.cli.state.records import Settings
 from sealcluster.core.ports import PullAuth
@@ -33,7 +34,7 @@ def with_service(context: Context, registries: RegistryOptions, work: Callable[[
     image_settings = ImageSettings(
         store=context.common.root / ".store",
         plain_http=frozenset(settings.insecure_registries),
-        extra_ca=Path(settings.registry_ca).read_text(errors="replace") if settings.registry_ca else "",
+        extra_ca=text_files.read(Path(settings.registry_ca)) if settings.registry_ca else "",
         proxy=proxy,
         no_proxy=frozenset(no_proxy),
         mirror=mirror,

@@ -12,7 +12,9 @@ from sealcluster.cli.commands.convert import convert
 from sealcluster.cli.commands.delete import delete
 from sealcluster.cli.commands.exec import exec_
 from sealcluster.cli.commands.gen import gen
+from sealcluster.cli.commands.help import help_
 from sealcluster.cli.commands.kubeconfig import kubeconfig
+from sealcluster.cli.commands.list import list_
 from sealcluster.cli.commands.logs import logs
 from sealcluster.cli.commands.pivot import pivot
 from sealcluster.cli.commands.plan import plan
@@ -26,12 +28,14 @@ from sealcluster.cli.commands.run import run
 from sealcluster.cli.commands.snapshots import snapshots
 from sealcluster.cli.commands.status import status
 from sealcluster.cli.commands.ui import ui
-from sealcluster.cli.commands.version import version
+from sealcluster.cli.commands.validate import validate
+from sealcluster.cli.commands.version import version, version_option
 from sealcluster.cli.errors import ErrorHandlingGroup
 from sealcluster.cli.typer_support import Command, flatten_options
 
 app = typer.Typer(
     cls=ErrorHandlingGroup,
+    callback=version_option,
     no_args_is_help=True,
     help="Turn bare Linux machines into Kubernetes clusters.",
     epilog="To start, write a manifest with `sealcluster gen`, then use preflight, plan and apply. "
@@ -44,9 +48,11 @@ app = typer.Typer(
 COMMANDS: dict[str, tuple[Callable[..., None], str]] = {
     "run": (run, "Create a cluster, or add images and hosts to it."),
     "apply": (apply, "Bring a cluster to the state in a manifest."),
+    "validate": (validate, "Check a manifest without any connection."),
     "plan": (plan, "Show what SealCluster would do on each host."),
     "preflight": (preflight, "Run every check on every host."),
     "status": (status, "Show the state of a cluster and its hosts."),
+    "list": (list_, "List the clusters."),
     "ui": (ui, "Show all clusters in a browser."),
     "logs": (logs, "Show failed steps and job logs from hosts."),
     "snapshots": (snapshots, "List or take snapshots of etcd."),
@@ -62,6 +68,7 @@ COMMANDS: dict[str, tuple[Callable[..., None], str]] = {
     "gen": (gen, "Print the manifest that `run` would apply."),
     "convert": (convert, "Convert a sealos Clusterfile into a manifest."),
     "version": (version, "Print the version."),
+    "help": (help_, "Explain a command."),
 }
 """Function and summary of each command. `sealcluster COMMAND --help` shows the function's docstring."""
 

@@ -115,12 +115,13 @@ class ClusterOptions:
         list[str], typer.Argument(metavar="IMAGE", help="Cluster images in order. Exactly one must contain the root file system.")
     ]
     masters: Annotated[
-        str,
+        list[str] | None,
         typer.Option(
-            metavar="ADDRESSES", help="Control-plane hosts: IP, IP:PORT, IP-IP or a network such as 10.0.0.8/29, comma-separated."
+            metavar="ADDRESSES",
+            help="Control-plane hosts: IP, IP:PORT, IP-IP or a network such as 10.0.0.8/29, comma-separated. Repeatable.",
         ),
-    ] = ""
-    nodes: Annotated[str, typer.Option(metavar="ADDRESSES", help="Workers, in the same form.")] = ""
+    ] = None
+    nodes: Annotated[list[str] | None, typer.Option(metavar="ADDRESSES", help="Workers, in the same form.")] = None
     name: Annotated[
         str,
         typer.Option("--name", "--cluster", metavar="NAME", help="Name of the cluster.", autocompletion=complete_cluster),

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import inspect
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import MISSING, Field, fields, is_dataclass
 from typing import Any, get_type_hints
 
 import typer.core
+from typer.exceptions import TyperException
+
+from sealcluster.cli import habits
+from sealcluster.cli.errors import print_message
 
 
 def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -47,6 +52,22 @@ def _parameter(field: Field[Any], annotation: Any) -> inspect.Parameter:
 
 class Command(typer.core.TyperCommand):
     """A command whose help text names arguments as the usage line does, without types."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Says what to type instead of an option of sealos, and warns of a value that a later one replaces."""
+        if ctx.resilient_parsing:
+            return super().parse_args(ctx, args)
+        try:
+            _, _, given = self.make_parser(ctx).parse_args(list(args))
+        except TyperException as error:
+            option = getattr(error, "option_name", "")
+            if instead := habits.for_option(self.name or "", option):
+                ctx.fail(f"There is no option {option}: {instead}.")
+            raise
+        for parameter, times in Counter[Any](given).items():
+            if times > 1 and not (parameter.multiple or parameter.count or parameter.is_flag):
+                print_message(f"warning: {parameter.opts[-1]} is given {times} times, and only the last one counts")
+        return super().parse_args(ctx, args)
 
     def collect_usage_pieces(self, ctx: Any) -> list[str]:
         """Returns the part of the usage line after the command's name."""

@@ -91,7 +91,9 @@ class ImageInfo:
     """Text of regular UTF-8 files up to 64 KiB below etc/, manifests/, statics/ and charts/ and in the root directory.
     Config objects can change them."""
     opaque: tuple[str, ...] = ()
-    """Paths of all other regular files outside registry/. They are too large or not text, so a Config object can only replace them."""
+    """Paths of all other regular files outside registry/."""
+    other_texts: Mapping[str, str] = field(default_factory=dict)
+    """Text of those that are UTF-8 of up to 1 MiB. A Config object can only replace the rest."""
     configs: tuple[Mapping[str, object], ...] = ()
     """Config documents of the image's own ``config.yml``."""
     registry: RegistryTree = field(default_factory=RegistryTree)

@@ -98,6 +98,7 @@ def with_content(info: ImageInfo, content: Content) -> ImageInfo:
         modes=content.modes,
         small_files=content.small_files,
         opaque=content.opaque,
+        other_texts=content.other_texts,
         registry=content.registry,
     )
     return complete(info, content.scripts, content.config)

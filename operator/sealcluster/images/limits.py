@@ -39,4 +39,8 @@ class Limits:
     config_file: int = 128 << 10
     """Size of `config.yml` at the image's root."""
     small_file: int = 64 << 10
-    """Largest static file whose text is kept for Config objects."""
+    """Largest static file whose text is kept for Config objects in the directories of configuration files."""
+    other_file: int = MIB
+    """Largest other file whose text is kept for them."""
+    other_text: int = 8 * MIB
+    """Total size of these."""

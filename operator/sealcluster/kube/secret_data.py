@@ -8,6 +8,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from sealcluster.core import user_text
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
 
@@ -46,11 +47,11 @@ def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:
 
 
 def credentials(data: Mapping[str, bytes], source: str, version: str) -> Credentials:
-    """Parse SSH credentials. A line break after a user name or password comes from the editor and is removed.
+    """Parse SSH credentials. A byte order mark, and a line break after a name or password, are removed.
 
     Without `become-password`, sudo gets `password`.
     """
-    found = {key: text_of(data, key, source) for key in CREDENTIAL_KEYS if data.get(key)}
+    found = {key: user_text.plain(text_of(data, key, source)) for key in CREDENTIAL_KEYS if data.get(key)}
     value = {key: text if key.startswith("ssh-") else text.rstrip("\r\n") for key, text in found.items()}
     if not value.get("password") and not value.get("ssh-privatekey"):
         raise missing(
@@ -71,7 +72,7 @@ def registry_auths(configs: Iterable[tuple[str, Mapping[str, bytes]]]) -> dict[s
     """User and password by registry from the (source, data) of dockerconfigjson Secrets. The first entry for a registry wins."""
     merged: dict[str, tuple[str, str]] = {}
     for source, data in configs:
-        text = text_of(data, DOCKER_CONFIG_KEY, source)
+        text = user_text.plain(text_of(data, DOCKER_CONFIG_KEY, source))
         try:
             found = {_registry(name): _login(entry) for name, entry in json.loads(text)["auths"].items()}
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError, binascii.Error) as error:

@@ -15,7 +15,9 @@ import yaml
 from sealcluster.core import yaml_reader
 
 MAX_DATA = 256 << 10
-"""Maximum length, in characters, of a change's data and of the file that it changes."""
+"""Maximum length, in characters, of a change's data."""
+MAX_FILE = (1 << 20) + MAX_DATA
+"""The same for the file that it changes. For `merge`, the limits of `yaml_reader` apply too."""
 
 STRATEGIES = ("override", "merge", "insert", "append")
 _NULL = "tag:yaml.org,2002:null"
@@ -72,8 +74,9 @@ class ConfigChange:
 @functools.lru_cache(maxsize=64)
 def apply_config(old: str, change: ConfigChange) -> str:
     """Return the new text of the file. `old` is empty if the file does not exist."""
-    if len(old) > MAX_DATA or len(change.data) > MAX_DATA:
-        raise ConfigError(f"changing {change.path}: the text is longer than {MAX_DATA} characters")
+    for text, limit in ((change.data, MAX_DATA), (old, MAX_FILE)):
+        if len(text) > limit:
+            raise ConfigError(f"changing {change.path}: the text is longer than {limit} characters")
     if change.strategy == "override":
         return change.data
     if change.strategy == "insert":

@@ -23,6 +23,8 @@ from sealcluster.rules.environment import application_env, host_env
 TEMPLATE_SUFFIX = ".tmpl"
 GROUP_AND_OTHERS = 0o077
 """Permissions to remove from files with secrets, so that only root can read them."""
+PACKED_MODE = 0o755
+"""Mode of the image's files on a host. One that may be a script keeps it when text is added."""
 IMAGE, SPEC, SECRET = "image", "spec", "Secret"
 """Sources of a change's text. The fourth is ``ConfigMap``."""
 MAX_MERGED = 1 << 20
@@ -100,13 +102,17 @@ def _render_cached(view: ClusterView, images: Sequence[ImageInfo], env: Mapping[
 def _inputs(view: ClusterView, image: ImageInfo) -> _Inputs:
     changes = tuple(_changes(view, image))
     changed = {change.path for change, _ in changes}
+    others = {change.path for change, _ in changes if change.strategy != "override" and change.path in image.other_texts}
     return _Inputs(
         image=image.name,
         templates=tuple(image.templates.items()),
-        modes=tuple(image.modes.items()),
+        modes=(*image.modes.items(), *((path, PACKED_MODE) for path in sorted(others))),
         changes=changes,
-        originals=tuple((path, text) for path, text in image.small_files.items() if path in changed) if changed else (),
-        opaque=frozenset(path for path in image.opaque if path in changed) if changed else frozenset(),
+        originals=(
+            *((path, image.small_files[path]) for path in sorted(changed) if path in image.small_files),
+            *((path, image.other_texts[path]) for path in sorted(others)),
+        ),
+        opaque=frozenset((changed - others).intersection(image.opaque)) if changed else frozenset(),
     )
 
 
@@ -166,7 +172,7 @@ def _render(inputs: _Inputs, env: Mapping[str, str]) -> Texts:
 def _apply(inputs: _Inputs, change: ConfigChange, old: str, source: str, merged: int) -> str:
     try:
         if change.strategy != "override" and change.path in inputs.opaque:
-            raise ConfigError(f"{change.strategy} supports only text files of at most 64 KiB; use override for this file")
+            raise ConfigError(f"{change.strategy} supports only text files of at most 1 MiB; use override for this file")
         if merged > MAX_MERGED:
             raise ConfigError(
                 f"the changes of this image merge more than {MAX_MERGED >> 20} MiB of text; use override for the largest files"

@@ -12,6 +12,7 @@ import asyncssh
 
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostKeyPolicy
+from sealcluster.ssh import known_hosts
 
 _PLAIN = (
     "ssh-ed25519",
@@ -53,15 +54,16 @@ class Trust:
         revoked: tuple[asyncssh.SSHKey, ...] = ()
         if policy.known_hosts:
             try:
-                found = asyncssh.import_known_hosts(policy.known_hosts).match(address, address, port if port != 22 else None)
-            except (ValueError, asyncssh.KeyImportError) as error:
+                keys, authorities, revoked = known_hosts.keys_of(policy.known_hosts, address, port)
+                if not (keys or authorities or policy.pinned) and known_hosts.mentions(policy.known_hosts, address, port):
+                    raise ValueError("the line of this host cannot be read")
+            except ValueError as error:
                 raise TerminalError(
                     f"reading known_hosts for host {host}: {error}",
                     reason="HostKeyUnknown",
                     host=host,
                     remedy="correct the known_hosts text; each line has the form `<names> <type> <base64>`",
                 ) from error
-            keys, authorities, revoked = tuple(found[0]), tuple(found[1]), tuple(found[2])
         if not keys and not authorities and policy.pinned:
             try:
                 keys = (asyncssh.import_public_key(policy.pinned),)

@@ -43,13 +43,23 @@ def _keypair(host: str, credentials: Credentials) -> Any:
         if "assphrase must be specified" in str(error):
             raise _unreadable(host, "it needs a passphrase") from error
         # The error's text may quote the key, so it is left out.
-        raise _unreadable(host, "it is not a private key in OpenSSH or PEM format") from error
+        raise _unreadable(host, _wrong_format(credentials.private_key or "")) from error
     if not credentials.certificate:
         return key
     try:
         return key, asyncssh.import_certificate(credentials.certificate)
     except (asyncssh.KeyImportError, ValueError) as error:
         raise _unreadable(host, "ssh-certificate is not an OpenSSH user certificate") from error
+
+
+def _wrong_format(text: str) -> str:
+    if text.startswith("PuTTY-User-Key-File"):
+        return "it is in PuTTY's format: export it as an OpenSSH key with PuTTYgen"
+    if text.startswith(("ssh-", "ecdsa-")) or "PUBLIC KEY" in text:
+        return "it is a public key: use the private one, whose file name does not end with .pub"
+    if "PRIVATE KEY" in text:
+        return "it is not a private key in OpenSSH or PEM format: its lines were cut, joined or indented"
+    return "it is not a private key in OpenSSH or PEM format"
 
 
 def _unreadable(host: str, cause: str) -> TerminalError:

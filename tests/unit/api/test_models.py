@@ -99,7 +99,7 @@ def test_durations(text: str, days: float) -> None:
     assert duration(text) == datetime.timedelta(days=days)
 
 
-@pytest.mark.parametrize("text", ["", "10", "y", "0d", "-1d", "1.5h", "1h30m", "10 y", "10Y", "123456d"])
+@pytest.mark.parametrize("text", ["", "10", "y", "0d", "-1d", "1.5h", "1h 30m", "10 y", "10Y", "1234567d"])
 def test_other_durations_are_refused(text: str) -> None:
     with pytest.raises(ValueError, match="reading duration"):
         duration(text)

@@ -228,9 +228,9 @@ def test_config_files_are_read_like_those_of_sealos(tmp_path):
     ("text", "says"),
     [
         ("a: [", "line 1: invalid YAML"),
-        ("a: 2026-13-41", "invalid YAML"),
+        ("a: 2026-13-41", "document 1 is neither"),
         ("kind: Pod", "document 1 is neither"),
-        ("kind: Config\nspec: [a]", "spec of document 1 \\(Config\\) must be a map"),
+        ("kind: Config\nspec: [a]", "Config 1: spec: must be a map"),
         ("kind: Config\nspec: {path: a, data: b, match: c}", "matches c, which is not an image of this cluster"),
     ],
 )

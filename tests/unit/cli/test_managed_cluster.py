@@ -199,7 +199,7 @@ def test_the_default_namespace_comes_from_the_context(tmp_path):
     assert selected_namespace(ManagementOptions(kubeconfig=tmp_path / "none")) == "default"
     for broken in (b"a: [", b"\xff"):
         file.write_bytes(broken)
-        with pytest.raises(TerminalError, match=r"reading the kubeconfig .*: invalid YAML"):
+        with pytest.raises(TerminalError, match=r"reading the kubeconfig .*: line 1(: invalid YAML| is not UTF-8 text)"):
             selected_namespace(ManagementOptions(kubeconfig=file))
 
 

@@ -65,8 +65,27 @@ def test_large_and_binary_files_support_only_override():
     change = {"path": "manifests/big.yaml", "data": "a: 1\n"}
     assert files(cluster(rootfs, configs=[{**change, "strategy": "override"}])) == {"manifests/big.yaml": (0o644, "a: 1\n")}
     for strategy in ("merge", "insert", "append"):
-        with pytest.raises(TerminalError, match=r"manifests/big\.yaml of image kubernetes .* 64 KiB"):
+        with pytest.raises(TerminalError, match=r"manifests/big\.yaml of image kubernetes .* 1 MiB"):
             files(cluster(rootfs, configs=[{**change, "strategy": strategy}]))
+
+
+def test_any_text_file_can_be_changed_and_a_script_stays_executable():
+    values = "replicas: 1\n" + "# an explanation\n" * 5000
+    texts = {"scripts/.env": "A=1\n", "charts/app/values.yaml": values}
+    configs = [
+        {"path": "scripts/.env", "strategy": "append", "data": "B=2\n"},
+        {"path": "charts/app/values.yaml", "strategy": "merge", "data": "replicas: 2\n"},
+    ]
+    assert files(cluster(image(opaque=tuple(texts), other_texts=texts), configs=configs)) == {
+        "scripts/.env": (0o755, "A=1\nB=2\n"),
+        "charts/app/values.yaml": (0o755, "replicas: 2\n"),
+    }
+
+
+def test_a_replaced_file_has_the_same_mode_whether_its_text_is_known_or_not():
+    """Another mode is another digest, for which every host of an existing cluster would be drained."""
+    rootfs = image(opaque=("scripts/a",), other_texts={"scripts/a": "old"})
+    assert files(cluster(rootfs, configs=[{"path": "scripts/a", "data": "new"}])) == {"scripts/a": (0o644, "new")}
 
 
 def test_env_values_are_never_evaluated_as_templates():

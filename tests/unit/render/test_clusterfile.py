@@ -7,8 +7,8 @@ import pytest
 import yaml
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.render.clusterfile.differences import without
 from sealcluster.render.clusterfile.hosts import RequiredSecret
-from sealcluster.render.clusterfile.kubeadm import without
 from sealcluster.render.clusterfile.parser import parse_clusterfile
 from sealcluster.render.clusterfile.writer import (
     ClusterfileConfig,
@@ -213,8 +213,8 @@ def test_the_default_vip_of_the_environment_and_the_command():
         (minimal() + "---\nkind: Config\nspec: {path: p, data: x, strategy: shallow}\n", "Config 1: spec.strategy"),
         (minimal() + "---\nkind: Config\nspec: {path: p, data: x, match: y}\n", "Config 1: spec.match"),
         (minimal() + "---\nkind: ClusterConfiguration\netcd: {external: {endpoints: [x]}}\n", "Clusterfile.cluster.etcd.external"),
-        (minimal() + "---\nkind: ClusterConfiguration\ncontrolPlaneEndpoint: x\n", "Clusterfile.cluster.controlPlaneEndpoint"),
-        (minimal() + "---\nkind: ClusterConfiguration\napiVersion: kubeadm.k8s.io/v1beta2\n", "Clusterfile.cluster.apiVersion"),
+        (minimal() + "---\nkind: ClusterConfiguration\ncontrolPlaneEndpoint: x:y\n", "Clusterfile.cluster.controlPlaneEndpoint"),
+        (minimal() + "---\nkind: ClusterConfiguration\napiVersion: kubeadm.k8s.io/v1\n", "Clusterfile.cluster.apiVersion"),
         (minimal() + "---\nkind: ClusterConfiguration\ncertificateValidityPeriod: x\n", "Clusterfile.cluster.certificateValidityPeriod"),
         (minimal() + "---\nkind: KubeProxyConfiguration\nmode: userspace\n", "Clusterfile.kubeProxy.mode"),
         (minimal() + "---\nkind: InitConfiguration\n---\nkind: InitConfiguration\n", "Clusterfile"),

@@ -7,15 +7,29 @@ from typing import Annotated
 
 import typer
 
+from sealcluster.cli.commands.plan import plan
 from sealcluster.cli.context import make_context
 from sealcluster.cli.input.manifests import read_manifests
+from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
-from sealcluster.cli.options import CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.options import (
+    CommonOptions,
+    LoginOptions,
+    ManagementOptions,
+    OutputOptions,
+    RegistryOptions,
+    WaitOptions,
+)
 from sealcluster.cli.reconcile import apply_request
 
 RequiredManifestFile = Annotated[
     Path,
-    typer.Option("-f", "--file", metavar="FILE", help="Manifest with one SealCluster, its Secrets and ConfigMaps; - reads standard input."),
+    typer.Option(
+        "-f",
+        "--file",
+        metavar="FILE",
+        help="Manifest with one SealCluster, its Secrets and ConfigMaps; - reads standard input.",
+    ),
 ]
 
 
@@ -27,11 +41,19 @@ def apply(
     wait: WaitOptions,
     output: OutputOptions,
     common: CommonOptions,
+    yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask before hosts are removed.")] = False,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="Change nothing and show the plan, as `plan -f` does.")] = False,
 ) -> None:
     """Bring a cluster to the state that the manifest describes. Creates the cluster if it does not exist.
 
-    To change a cluster, edit the manifest and apply it again.
+    To change a cluster, edit the manifest and apply it again. Hosts that it no longer lists are named, and
+    on a terminal you are asked before they are removed.
     """
+    if dry_run:
+        plan(ctx, login, registries, ManagementOptions(), output, common, file=file)
+        return
     context = make_context(ctx, common)
     manifests = read_manifests(file)
+    state, _ = context.environment.run(context.records(manifests.cluster.name).management.load_state())
+    confirm_removals(manifests.cluster, state, yes=yes)
     apply_request(context, "apply", Request(manifests.cluster, manifests.referenced, login, registries), wait, output.format)

@@ -7,6 +7,8 @@ from typing import Annotated
 
 import typer
 
+from sealcluster.api import Reason
+from sealcluster.api.hosts import ROLE_NAMES
 from sealcluster.cli import errors
 from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
@@ -14,6 +16,7 @@ from sealcluster.cli.hosts.run_command import PrefixedOutput, Result, run_on_hos
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.input.parsers import parse_duration
 from sealcluster.cli.options import ClusterOption, CommonOptions
+from sealcluster.core.errors import TerminalError
 
 
 def exec_(
@@ -22,11 +25,18 @@ def exec_(
     words: Annotated[list[str], typer.Argument(metavar="-- COMMAND", help="Command with its arguments, or one quoted shell text.")],
     cluster: ClusterOption = None,
     roles: Annotated[
-        str, typer.Option("-r", "--roles", metavar="ROLES", help="Only hosts with one of these roles: control-plane, worker, registry.")
-    ] = "",
-    hosts: Annotated[str, typer.Option(metavar="HOSTS", help="Only these hosts, by name or address, comma-separated.")] = "",
+        list[str] | None,
+        typer.Option(
+            "-r",
+            "--roles",
+            metavar="ROLES",
+            help="Only hosts with one of these roles: control-plane, worker, registry.",
+        ),
+    ] = None,
+    hosts: Annotated[list[str] | None, typer.Option(metavar="HOSTS", help="Only these hosts, by name or address, comma-separated.")] = None,
     timeout: Annotated[
-        str, typer.Option(metavar="DURATION", help="Stop waiting after this time. The command keeps running on the host.")
+        str,
+        typer.Option(metavar="DURATION", help="Stop waiting after this time. The command keeps running on the host."),
     ] = "10m",
 ) -> None:
     """Run a command as root on the hosts of a cluster, in parallel. Each line of output starts with the name of its host.
@@ -39,7 +49,14 @@ def exec_(
     context = make_context(ctx, common)
     records = context.records(cluster)
     applied = records.require_applied()
-    selected = select_hosts(applied, hosts=hosts, roles=roles)
+    selectors = {*ROLE_NAMES, *(word for host in applied.spec.hosts for word in (host.name, host.address))}
+    if any(text.endswith(",") for text in (*(hosts or ()), *(roles or ()))) and words[0].split(",")[0] in selectors:
+        raise TerminalError(
+            f"reading the arguments: {words[0]!r} stands where the command is expected",
+            reason=Reason.INVALID_SPEC,
+            remedy="separate hosts and roles by commas, without spaces",
+        )
+    selected = select_hosts(applied, hosts=",".join(hosts or ()), roles=",".join(roles or ()))
     text = words[0] if len(words) == 1 else shlex.join(words)
     output = PrefixedOutput(selected)
 

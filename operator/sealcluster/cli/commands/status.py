@@ -8,13 +8,13 @@ import typer
 
 from sealcluster.api import ConditionStatus, SealClusterStatus
 from sealcluster.cli import errors
+from sealcluster.cli.commands.list import AllNamespaces, list_clusters
 from sealcluster.cli.context import Context, emit, make_context, show
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.inspect import observe, poll
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ExitCodeOption, Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output import status_tree
-from sealcluster.cli.output.columns import table
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records, cluster_names, to_manifest
@@ -36,6 +36,7 @@ def status(
     cluster: ClusterArgument = None,
     watch: Annotated[bool, typer.Option("-w", "--watch", help="Update the output whenever something changes, until interrupted.")] = False,
     exit_code: ExitCodeOption = False,
+    all_namespaces: AllNamespaces = False,
 ) -> None:
     """Show the state of a cluster: its hosts with their remaining steps, the conditions and the last failure. Changes nothing.
 
@@ -46,10 +47,17 @@ def status(
     context = make_context(ctx, common)
     if watch and output.format is not Format.TEXT:
         raise TerminalError("reading the arguments: --watch prints only text", reason="InvalidSpec", remedy="omit --output")
+    if all_namespaces:
+        if cluster is not None or watch or exit_code:
+            raise TerminalError(
+                "reading the arguments: -A lists all clusters", reason="InvalidSpec", remedy="omit the name, --watch and --exit-code"
+            )
+        list_clusters(context, management, output.format, all_namespaces=True)
+        return
     if managed_cluster.is_selected(context, management, cluster):
         found = _watch(context, management, cluster, None) if watch else managed_cluster.status(context, management, cluster, output.format)
     elif cluster is None and len(cluster_names(common.root)) > 1 and not (watch or exit_code):
-        _list_clusters(context, output.format)
+        list_clusters(context, management, output.format, all_namespaces=False)
         return
     else:
         records = context.records(cluster)
@@ -106,23 +114,3 @@ def _view(records: Records, status: SealClusterStatus) -> StatusView:
     destination = handover.load(records.directory)
     note = f"it was handed over to {destination}" if destination else ""
     return StatusView(records.name, status, records.require_applied().spec.hosts, cluster_lock.holder(records.directory), note)
-
-
-def _list_clusters(context: Context, output: Format) -> None:
-    """Prints what the records say about each cluster. Connects to no host."""
-    documents: list[dict[str, str | int | bool]] = []
-    rows: list[list[str]] = []
-    for name in cluster_names(context.common.root):
-        records = Records(context.common.root, name)
-        applied = records.applied_if_readable()
-        state, _ = context.environment.run(records.management.load_state())
-        hosts = len(applied.spec.hosts if applied else state.inventory if state else ())
-        version, phase = state.version if state else "", records.status().phase or ""
-        busy = bool(cluster_lock.holder(records.directory))
-        note = "handed over" if handover.load(records.directory) else "being changed" if busy else ""
-        documents.append({"name": name, "hosts": hosts, "version": version, "lastSeen": phase, "busy": busy})
-        rows.append([name, str(hosts), version, phase, note])
-    if output is Format.TEXT:
-        show(table(("CLUSTER", "HOSTS", "VERSION", "LAST SEEN", "NOTE"), rows))
-    else:
-        emit({"clusters": documents}, output)

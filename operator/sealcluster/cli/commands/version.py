@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import platform
 from importlib import metadata
+from typing import Annotated
 
 import typer
 
@@ -19,3 +20,17 @@ def version(output: OutputOptions) -> None:
         typer.echo(f"sealcluster {own}")
     else:
         emit({"version": own, "apiVersion": API_VERSION, "python": platform.python_version()}, output.format)
+
+
+def _print_and_exit(given: bool) -> None:
+    if given:
+        version(OutputOptions())
+        raise typer.Exit
+
+
+def version_option(
+    _version: Annotated[
+        bool, typer.Option("--version", callback=_print_and_exit, is_eager=True, help="Print the version and exit.")
+    ] = False,
+) -> None:
+    """Declares `sealcluster --version`."""

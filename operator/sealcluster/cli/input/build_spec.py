@@ -12,11 +12,14 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import Role
-from sealcluster.cli.input.config_files import read_config_files
-from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, parse_pairs
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.config_files import add_config_files
+from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, refuse_addresses
 from sealcluster.cli.input.pod_network import with_pod_network
+from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.core.errors import TerminalError
+from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 
 CREDENTIALS = "cli"
 """Name of the Secret for credentials from the login options."""
@@ -30,22 +33,35 @@ Document = dict[str, Any]
 def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document:
     """Returns the SealCluster as a document that is not validated yet. `before`: the manifest that was applied last, if any."""
     spec: Document = dict(before["spec"]) if before else {}
+    refuse_addresses(options.images)
     refs, existing = [image_reference(text, options.transport) for text in options.images], spec.get("images", [])
     spec["images"] = _images(with_pod_network(refs, options.network, [image["ref"] for image in existing]), existing)
     spec["hosts"] = _hosts(options, spec.get("hosts", []))
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})))
     if options.env:
-        spec["env"] = {**spec.get("env", {}), **parse_pairs(options.env, "--env")}
+        add_variables(spec, options.env)
+    known = spec.get("network", {})
     if options.config_file:
-        kubeadm, configs = read_config_files(options.config_file, spec["images"])
-        spec["kubeadm"] = {**spec.get("kubeadm", {}), **kubeadm}
-        replaced = {(c["path"], c.get("match")) for c in configs}
-        spec["configs"] = [*(c for c in spec.get("configs", []) if (c["path"], c.get("match")) not in replaced), *configs]
-    network = {"podSubnet": options.pod_subnet, "serviceSubnet": options.service_subnet}
-    if any(network.values()):
-        spec["network"] = {**spec.get("network", {}), **{k: v for k, v in network.items() if v}}
+        add_config_files(spec, options.config_file)
+    _add_networks(spec, options, known)
     metadata = dict(before["metadata"]) if before else {"name": options.name}
     return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": metadata, "spec": spec}
+
+
+def _add_networks(spec: Document, options: ClusterOptions, known: Mapping[str, Any]) -> None:
+    """Sets the networks of the options, and a virtual address outside them. `known`: spec.network before any file."""
+    notes: list[str] = []
+    for field, subnet in (("podSubnet", options.pod_subnet), ("serviceSubnet", options.service_subnet)):
+        if subnet:
+            if spec.get("network", {}).get(field) not in (subnet, known.get(field)):
+                notes.append(f"{field} of --config-file is dropped, because an option sets it to {subnet}")
+            spec["network"] = {**spec.get("network", {}), field: subnet}
+    endpoint = spec.get("endpoint", {})
+    vip = usable_vip(endpoint.get("vip", DEFAULT_VIP), spec.get("network", {}), notes)
+    if vip != DEFAULT_VIP:
+        spec["endpoint"] = {**endpoint, "vip": vip}
+    for note in notes:
+        print_message(f"note: {note}")
 
 
 def image_reference(text: str, transport: str) -> str:

@@ -1,4 +1,4 @@
-"""Reads `--config-file`: kubeadm documents and sealos Configs, in the form that `sealos run --config-file` takes."""
+"""Reads `--config-file`: kubeadm documents and sealos Configs, as `sealos run --config-file` takes them."""
 
 from __future__ import annotations
 
@@ -6,56 +6,55 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-import yaml
-
-from sealcluster.cli.input.text_files import read
-from sealcluster.core.errors import TerminalError
-
-KUBEADM_FIELDS = {
-    "ClusterConfiguration": "cluster",
-    "InitConfiguration": "init",
-    "JoinConfiguration": "join",
-    "KubeletConfiguration": "kubelet",
-    "KubeProxyConfiguration": "kubeProxy",
-}
-"""Field of spec.kubeadm for each kind."""
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.text_files import read_documents, unreadable
+from sealcluster.render.clusterfile.configs import convert_config
+from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
+from sealcluster.render.kubeadm.inputs import KEYS_BY_KIND, UNUSED_KINDS, KubeadmDocuments
 
 Document = dict[str, Any]
 
 
-def read_config_files(paths: Sequence[Path], images: Sequence[Document]) -> tuple[Document, list[Document]]:
-    """Returns spec.kubeadm and spec.configs. A Config may refer to one of `images`, the entries of spec.images."""
-    kubeadm: Document = {}
+def add_config_files(spec: Document, paths: Sequence[Path]) -> None:
+    """Adds the content of the files to a spec that has its images and hosts. Prints what is dropped."""
+    notes: list[str] = []
+    documents, configs = _read(paths, spec["images"], notes)
+    replaced = {(config["path"], config.get("match")) for config in configs}
+    spec["configs"] = [*(c for c in spec.get("configs", []) if (c["path"], c.get("match")) not in replaced), *configs]
+    # Splitting a document that the cluster has already would change the cluster, although the command is the same.
+    stored = spec.get("kubeadm", {})
+    new = {key: document for key, document in documents.items() if document != stored.get(key)}
+    spec["kubeadm"] = {key: document for key, document in stored.items() if key not in new}
+    around = Surroundings(
+        "--config-file",
+        addresses=tuple(host["address"] for host in spec["hosts"]),
+        images=tuple(image["ref"] for image in spec["images"]),
+        config_texts=tuple(config.get("data") or "" for config in spec["configs"]),
+    )
+    sections = split_documents(KubeadmDocuments.of(new), around)
+    for name, part in sections.parts().items():
+        spec[name] = {**spec.get(name, {}), **part}
+    for note in (*notes, *sections.notes):
+        print_message(f"note: {note}")
+
+
+def _read(paths: Sequence[Path], images: Sequence[Document], notes: list[str]) -> tuple[Document, list[Document]]:
+    """Returns the kubeadm documents by their keys in spec.kubeadm, and entries for spec.configs."""
+    documents: Document = {}
     configs: list[Document] = []
     for path in paths:
-        try:
-            documents = [d for d in yaml.safe_load_all(read(path)) if d is not None]
-        except (yaml.YAMLError, ValueError, RecursionError) as error:
-            mark = getattr(error, "problem_mark", None)
-            raise _invalid(path, f"{f'line {mark.line + 1}: ' if mark else ''}invalid YAML") from None
-        for number, document in enumerate(documents, 1):
-            kind = document.get("kind") if isinstance(document, dict) else None
-            if kind in KUBEADM_FIELDS:
-                kubeadm[KUBEADM_FIELDS[kind]] = document
+        for number, document in enumerate(read_documents(path), 1):
+            kind = str(document.get("kind")) if isinstance(document, dict) else ""
+            if kind in KEYS_BY_KIND:
+                if documents.get(KEYS_BY_KIND[kind], document) != document:
+                    notes.append(f"the {kind} in {path} replaces an earlier one: to use both, merge them")
+                documents[KEYS_BY_KIND[kind]] = document
             elif kind == "Config":
-                spec = document.get("spec")
-                if not isinstance(spec, dict):
-                    raise _invalid(path, f"spec of document {number} (Config) must be a map")
-                configs.append(_config(path, number, spec, images))
+                configs.append(convert_config(document, number, images, notes))
+            elif kind in UNUSED_KINDS:
+                notes.append(f"{kind} is dropped: SealCluster does not use it")
             else:
-                raise _invalid(path, f"document {number} is neither a kubeadm document ({', '.join(KUBEADM_FIELDS)}) nor a sealos Config")
-    return kubeadm, configs
-
-
-def _config(path: Path, number: int, spec: Document, images: Sequence[Document]) -> Document:
-    found = {"path": spec.get("path"), "strategy": spec.get("strategy") or "override", "data": spec.get("data")}
-    if spec.get("match"):
-        names = [image["name"] for image in images if image["ref"] == spec["match"]]
-        if not names:
-            raise _invalid(path, f"document {number} matches {spec['match']}, which is not an image of this cluster")
-        found["match"] = names[0]
-    return found
-
-
-def _invalid(path: Path, cause: str) -> TerminalError:
-    return TerminalError(f"reading --config-file {path}: {cause}", reason="InvalidSpec")
+                cause = f"document {number} is neither a kubeadm document ({', '.join(KEYS_BY_KIND)}) nor a sealos Config"
+                remedy = f"for a whole Clusterfile, run sealcluster convert -f {path}" if kind == "Cluster" else ""
+                raise unreadable(path, "", cause, remedy)
+    return documents, configs

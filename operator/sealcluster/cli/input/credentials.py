@@ -8,8 +8,9 @@ from pathlib import Path
 import typer
 
 from sealcluster.api import SealCluster
+from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
-from sealcluster.cli.input.text_files import read, read_nonempty
+from sealcluster.cli.input.text_files import read, read_nonempty, unreadable
 from sealcluster.cli.options import LoginOptions
 
 KNOWN_HOSTS = "known_hosts"
@@ -29,7 +30,7 @@ def from_options(login: LoginOptions) -> dict[str, str]:
         ("become-password", "the sudo password", login.become_password_file),
     ):
         if path is not None:
-            data[key] = read_nonempty(path, what).rstrip("\r\n")
+            data[key] = _read_password(path, what)
     if login.ask_password:
         data["password"] = typer.prompt("Login password for the hosts", hide_input=True, err=True)
     if login.key is not None:
@@ -37,6 +38,15 @@ def from_options(login: LoginOptions) -> dict[str, str]:
     if login.known_hosts is not None:
         data[KNOWN_HOSTS] = read(login.known_hosts)
     return data
+
+
+def _read_password(path: Path, what: str) -> str:
+    password = read_nonempty(path, what).rstrip("\n")
+    if "\n" in password:
+        raise unreadable(path, what, "it has several lines", f"leave only {what} in the file")
+    if password != password.strip():  # `echo secret > file` on Windows adds a space
+        print_message(f"warning: {what} begins or ends with a space, which counts as part of it")
+    return password
 
 
 def secret_name(cluster: SealCluster) -> str:

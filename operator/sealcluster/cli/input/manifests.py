@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import base64
-import binascii
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from sealcluster.api import InvalidSealCluster, SealCluster, parse, validate
+from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.build_spec import image_reference
+from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.errors import TerminalError
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
 """Data of Secrets and ConfigMaps that a SealCluster refers to, by (kind, name)."""
+_DATA_FIELDS = {"Secret": ("data", "stringData"), "ConfigMap": ("binaryData", "data")}
+"""The field with base64 and the field with plain text."""
+_OTHER_FIELDS = ("apiVersion", "kind", "metadata", "type", "immutable")
 
 
 @dataclass(frozen=True)
@@ -30,21 +32,16 @@ class Manifests:
 
 def read_manifests(path: Path) -> Manifests:
     """Reads and validates a file; `-` is standard input. Raises InvalidSealCluster with every invalid field."""
-    source, text = text_files.display_name(path), text_files.read(path)
-    try:
-        documents = [d for d in yaml.safe_load_all(text) if d is not None]
-    except (yaml.YAMLError, ValueError, RecursionError) as error:
-        mark = getattr(error, "problem_mark", None)
-        problem = getattr(error, "problem", None) or "cannot be parsed"
-        raise _invalid(f"reading {source}: {f'line {mark.line + 1}: ' if mark else ''}invalid YAML ({problem})") from None
+    source = text_files.display_name(path)
     clusters: list[Mapping[str, Any]] = []
     referenced: dict[tuple[str, str], Mapping[str, str]] = {}
-    for number, document in enumerate(documents, 1):
+    for number, document in enumerate(text_files.read_documents(path), 1):
         kind = document.get("kind") if isinstance(document, dict) else None
         if kind in ("Secret", "ConfigMap"):
-            metadata = document.get("metadata")
-            name = str(metadata.get("name") or "") if isinstance(metadata, dict) else ""
-            referenced[kind, name] = _data(document, f"{kind} {name or number} in {source}")
+            name = _name(document, f"document {number} in {source}")
+            data = _data(document, f"{kind} {name} in {source}")
+            if referenced.setdefault((kind, name), data) != data:
+                raise _invalid(f"reading {source}: it contains {kind} {name} twice", "merge the two, or rename one")
         elif kind == "SealCluster":
             clusters.append(document)
         elif kind == "Cluster":
@@ -52,7 +49,7 @@ def read_manifests(path: Path) -> Manifests:
                 f"reading {source}: document {number} is a sealos Cluster",
                 f"convert it first: sealcluster convert -f {path} > cluster.yaml",
             )
-        else:
+        elif kind != "Namespace":  # the command line has no namespaces
             raise _invalid(
                 f"reading {source}: document {number} {f'is a {kind}' if kind else 'has no kind'}",
                 "leave in the file only a SealCluster, Secrets and ConfigMaps",
@@ -68,6 +65,8 @@ def validated(document: Mapping[str, Any]) -> SealCluster:
     problems = validate(cluster.spec)
     if problems:
         raise InvalidSealCluster(problems)
+    for warning in overridden_variables(cluster.spec):
+        print_message(f"warning: {warning}")
     return usable(cluster)
 
 
@@ -79,16 +78,46 @@ def usable(cluster: SealCluster) -> SealCluster:
     return cluster.model_copy(update={"metadata": metadata, "spec": cluster.spec.model_copy(update={"images": images})})
 
 
+def _name(document: Mapping[str, Any], source: str) -> str:
+    match document:
+        case {"metadata": {"name": str() | int() as name}}:
+            return str(name)
+    raise _invalid(f"reading {source}: the {document['kind']} has no metadata.name")
+
+
 def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
-    data, plain = document.get("data") or {}, document.get("stringData") or {}
+    """Returns the texts of a Secret or ConfigMap. As for an API server, plain text wins over base64."""
+    encoded, plain = _DATA_FIELDS[document["kind"]]
+    unknown = sorted(document.keys() - {*_OTHER_FIELDS, encoded, plain})
+    if unknown:
+        raise _invalid(
+            f"reading {source}: {unknown[0]} is not a field of a {document['kind']}",
+            f"put plain text under {plain}, and check the indentation",
+        )
     try:
-        if document["kind"] == "ConfigMap":
-            return {str(key): str(value) for key, value in data.items()}
-        decoded = {str(key): base64.b64decode(value, validate=True).decode() for key, value in data.items()}
-        return {**decoded, **{str(key): str(value) for key, value in plain.items()}}
-    except (binascii.Error, ValueError, TypeError, AttributeError):
-        # The parser's own message would quote the value, which may be secret.
-        raise _invalid(f"reading {source}: its data is not base64-encoded text", "put plain text under stringData") from None
+        decoded = {
+            key: base64.b64decode("".join(value.split()), validate=True).decode()
+            for key, value in _texts(document, encoded, source).items()
+        }
+    except ValueError:
+        # The decoder's own message would quote the value, which may be secret.
+        raise _invalid(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
+    return decoded | _texts(document, plain, source)
+
+
+def _texts(document: Mapping[str, Any], name: str, source: str) -> dict[str, str]:
+    texts = document.get(name) or {}
+    if not isinstance(texts, dict):
+        raise _invalid(f"reading {source}: {name} must be a map of keys and texts")
+    for key, value in texts.items():
+        if value is None:
+            print_message(f"warning: {name}.{key} of {source} is empty; a value that begins with # or & needs quotes")
+        elif not isinstance(value, str):
+            raise _invalid(
+                f"reading {source}: {name}.{key} is no text",
+                "put the value in quotes, or begin a text of several lines with |",
+            )
+    return {key: value or "" for key, value in texts.items()}
 
 
 def _invalid(message: str, remedy: str = "") -> TerminalError:

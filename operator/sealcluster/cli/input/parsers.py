@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from collections.abc import Sequence
 from typing import Any
 
 from sealcluster.api import duration
@@ -12,18 +13,34 @@ from sealcluster.core.errors import TerminalError
 MAX_RANGE = 2000
 """Addresses in one range."""
 _RANGE = re.compile(r"(\d+\.\d+\.\d+\.\d+)-(\d+\.\d+\.\d+\.\d+)")
+_ADDRESSES = re.compile(r",|,?\d+\.\d+\.\d+\.\d+[-\d.:,/]*")
 _BASTION = re.compile(r"(?:(?P<user>[^@:\s]+)@)?(?P<host>[^@:\s]+)(?::(?P<port>\d{1,5}))?")
 
 
-def parse_addresses(text: str, option: str) -> list[tuple[str, int | None]]:
+def comma_separated(texts: str | Sequence[str] | None) -> list[str]:
+    """Returns the items of an option that takes a comma-separated list and may be repeated."""
+    text = texts if isinstance(texts, str) else ",".join(texts or ())
+    return [item.strip() for item in text.split(",") if item.strip()]
+
+
+def refuse_addresses(images: Sequence[str]) -> None:
+    """Raises TerminalError if an argument is an address. The shell makes one of everything after a space in a list."""
+    for text in images:
+        if _ADDRESSES.fullmatch(text):
+            raise TerminalError(
+                f"reading the arguments: {text!r} stands where an image is expected",
+                reason="InvalidSpec",
+                remedy="separate the addresses of --masters and --nodes by commas, without spaces",
+            )
+
+
+def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tuple[str, int | None]]:
     """Parses ``ip``, ``ip:port``, ``ip-ip`` and networks, comma-separated.
 
     Returns each address with its SSH port; None: the port of the cluster. A network stands for all its host addresses.
     """
     found: list[tuple[str, int | None]] = []
-    for item in (t.strip() for t in text.split(",")):
-        if not item:
-            continue
+    for item in comma_separated(texts):
         try:
             found += _parse_item(item)
         except ValueError as error:
@@ -82,10 +99,10 @@ def parse_pairs(items: list[str] | None, option: str) -> dict[str, str]:
 
 
 def parse_duration(text: str, option: str) -> float:
-    """Returns a duration such as ``30m`` in seconds."""
+    """Returns a duration such as ``1h30m`` in seconds."""
     try:
         return duration(text).total_seconds()
     except ValueError as error:
         raise TerminalError(
-            f"reading {option}: {text!r} is not a duration", reason="InvalidSpec", remedy="use the form 90s, 30m or 2h"
+            f"reading {option}: {text!r} is not a duration", reason="InvalidSpec", remedy="use the form 90s, 30m or 1h30m"
         ) from error

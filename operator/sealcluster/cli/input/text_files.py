@@ -1,10 +1,13 @@
-"""Reads text files that options name; `-` is standard input."""
+"""Reads every text file that an option names; `-` is standard input."""
 
 from __future__ import annotations
 
 import sys
 from pathlib import Path
+from typing import Any
 
+from sealcluster.api import Reason
+from sealcluster.core import user_text, user_yaml
 from sealcluster.core.errors import TerminalError
 
 
@@ -14,23 +17,36 @@ def display_name(path: Path) -> str:
 
 
 def read(path: Path, what: str = "") -> str:
-    """Returns the text. `what` describes the content in messages, if the file name does not. Raises TerminalError if there is no text."""
-    source = f"{what} from {display_name(path)}" if what else display_name(path)
+    """Returns the text. Raises TerminalError if there is none.
+
+    `what` describes the content in messages, if the file name does not.
+    """
     try:
-        return sys.stdin.read() if str(path) == "-" else path.expanduser().read_text(encoding="utf-8")
-    except UnicodeDecodeError:
-        raise TerminalError(f"reading {source}: it is not a text file", reason="InvalidSpec") from None
+        return user_text.read_from(sys.stdin.buffer) if str(path) == "-" else user_text.read(path.expanduser())
     except OSError as error:
-        raise TerminalError(f"reading {source}: {error.strerror or error}", reason="InvalidSpec") from error
+        raise unreadable(path, what, str(error.strerror or error)) from error
+    except ValueError as error:
+        raise unreadable(path, what, str(error)) from None
+
+
+def read_documents(path: Path, what: str = "") -> list[Any]:
+    """Returns the YAML documents of a file. Raises TerminalError."""
+    try:
+        return user_yaml.load(read(path, what))
+    except user_yaml.Unreadable as error:
+        raise unreadable(path, what, str(error)) from None
 
 
 def read_nonempty(path: Path, what: str) -> str:
-    """Like `read`, but refuses an empty text. A secret is empty by mistake only, such as when another option has already read standard input."""
+    """Like `read`, but refuses an empty text. That happens when another option has already read standard input."""
     text = read(path, what)
     if not text.strip():
-        raise TerminalError(
-            f"reading {what} from {display_name(path)}: it is empty",
-            reason="InvalidSpec",
-            remedy="use standard input for one option only" if str(path) == "-" else "",
-        )
+        remedy = "use standard input for one option only" if str(path) == "-" else ""
+        raise unreadable(path, what, "it is empty", remedy)
     return text
+
+
+def unreadable(path: Path, what: str, cause: str, remedy: str = "") -> TerminalError:
+    """Returns the error for a file whose content cannot be used."""
+    source = f"{what} from {display_name(path)}" if what else display_name(path)
+    return TerminalError(f"reading {source}: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)

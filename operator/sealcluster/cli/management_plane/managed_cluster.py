@@ -10,12 +10,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-import yaml
-
 from sealcluster.api import RESTORE_ANNOTATION, RETRY_ANNOTATION, Host, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, emit, show
-from sealcluster.cli.environment import default_kubeconfigs
+from sealcluster.cli.environment import default_kubeconfigs, read_kubeconfig
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import Format, ManagementOptions
 from sealcluster.cli.output import failure_details, status_tree
@@ -217,6 +215,15 @@ def _check_lost_hosts(body: Body, lost: Mapping[str, str], *, restoring: bool) -
         refuse_ineffective(name, machine, (host.machine_id or "") if host else "", stays=name in wanted and not leaves)
 
 
+def objects(context: Context, management: ManagementOptions, *, all_namespaces: bool) -> list[Body]:
+    """Returns the SealClusters of the selected namespace, or of all."""
+
+    async def read(client: KubeClient, namespace: str) -> list[Body]:
+        return [body async for body in client.pages(SEALCLUSTERS, None if all_namespaces else namespace)]
+
+    return _ask(context, management, read)
+
+
 def _read(context: Context, management: ManagementOptions, cluster: str | None) -> Body:
     async def read(client: KubeClient, namespace: str) -> Body:
         return await _object(client, namespace, cluster)
@@ -259,10 +266,7 @@ def selected_namespace(management: ManagementOptions) -> str:
     for path in [management.kubeconfig] if management.kubeconfig else default_kubeconfigs():
         if not path.is_file():
             continue
-        try:
-            config = yaml.safe_load(path.read_text(encoding="utf-8")) or {}
-        except (yaml.YAMLError, UnicodeDecodeError):
-            raise TerminalError(f"reading the kubeconfig {path}: invalid YAML", reason="InvalidSpec") from None
+        config = read_kubeconfig(path)
         context = context or config.get("current-context")
         for entry in config.get("contexts") or ():
             if entry.get("name") == context:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from pathlib import Path
 
-from sealcluster.core import yaml_reader
+from sealcluster.core import user_text, user_yaml
 from sealcluster.images.errors import InvalidReference
 
 NAME = "image.yaml"
@@ -26,11 +26,9 @@ class ImageFile:
 def read_image_file(path: Path) -> ImageFile:
     """Read and check the file."""
     try:
-        documents = [document for document in yaml_reader.load(path.read_text(encoding="utf-8-sig")) if document is not None]
-    except UnicodeDecodeError:
-        raise InvalidReference(f"reading {path}: the file is not UTF-8 text", remedy="save it as UTF-8") from None
-    except yaml_reader.UNREADABLE as error:
-        raise InvalidReference(f"reading {path}: the file {yaml_reader.describe(error)}") from None
+        documents = user_yaml.load(user_text.read(path))
+    except ValueError as error:
+        raise InvalidReference(f"reading {path}: {error}") from None
     known = [item.name for item in fields(ImageFile)]
     document = documents[0] if documents else {}
     if len(documents) > 1 or not isinstance(document, dict):

@@ -36,7 +36,9 @@ class Content:
     modes: dict[str, int]
     small_files: dict[str, str] = field(repr=False)
     opaque: tuple[str, ...]
-    """Paths of the remaining regular files outside `registry/`, whose text is not kept."""
+    """Paths of the remaining regular files outside `registry/`."""
+    other_texts: dict[str, str] = field(repr=False)
+    """Texts of those among them that Config objects can change."""
     registry: RegistryTree
     config: str
     """Text of `config.yml` at the image's root, or empty."""
@@ -80,12 +82,14 @@ class PartWriter:
             self._make_room(total - sum(file.size for digest, file in registry.blobs.items() if self._store.hold(digest, file.size)))
             templates = self._templates()
             texts = self._small_files()
+            small = {path: text for path, text in texts.items() if path + TEMPLATE_SUFFIX not in templates}
+            opaque = self._opaque(small, templates)
+            others = self._other_texts([path for path in opaque if path + TEMPLATE_SUFFIX not in templates])
             parts = tuple(self._parts(templates, progress))
             config = self._config()
             tree = self._store_registry(registry, progress)
-        small = {path: text for path, text in texts.items() if path + TEMPLATE_SUFFIX not in templates}
         modes = {path: mode for path in (*templates, *small) if (mode := self._target_mode(path)) != _PLAIN}
-        return Content(parts, templates, modes, small, self._opaque(small, templates), tree, config, self._script_names())
+        return Content(parts, templates, modes, small, opaque, others, tree, config, self._script_names())
 
     def _at(self, file: File) -> tuple[BinaryIO, int]:
         return self._files[file.layer], file.offset
@@ -157,6 +161,18 @@ class PartWriter:
             text = None if path.endswith(TEMPLATE_SUFFIX) else self._text(node, self._limits.small_file)
             if text is not None and total + len(text) <= self._limits.text:
                 total += len(text)
+                texts[path] = text
+        return texts
+
+    def _other_texts(self, paths: Sequence[str]) -> dict[str, str]:
+        """Return the texts among these files. If they are too many, the largest are left out."""
+        files = {path: node for path in paths if isinstance(node := find(self._root, path), File)}
+        texts: dict[str, str] = {}
+        left = self._limits.other_text
+        for path, node in sorted(files.items(), key=lambda item: item[1].size):
+            text = self._text(node, min(self._limits.other_file, left))
+            if text is not None:
+                left -= node.size
                 texts[path] = text
         return texts
 

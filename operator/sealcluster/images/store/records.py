@@ -15,7 +15,7 @@ from sealcluster.core.images import ImageInfo, Part, RegistryTree
 from sealcluster.images.digest import is_hex
 from sealcluster.images.store.content import ContentStore
 
-FORMAT = 3
+FORMAT = 4
 """Format version in every record's name. Increase it when images are unpacked differently, so that old records are ignored."""
 
 

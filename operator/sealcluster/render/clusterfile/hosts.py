@@ -82,6 +82,7 @@ def environment(pairs: Any, where: str) -> dict[str, str]:
 def _roles(roles: Any, where: str) -> list[str]:
     if not isinstance(roles, list) or not roles:
         raise FieldError(where, "must contain master or node")
+    roles = [SEALOS_ROLES.get(str(role), role) for role in roles]
     unknown = [role for role in roles if role not in ROLES and role not in _ARCHES]
     if unknown:
         raise FieldError(where, f"{unknown[0]!r} must be one of {', '.join(ROLES)} or an architecture")

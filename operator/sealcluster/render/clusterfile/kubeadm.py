@@ -1,178 +1,312 @@
-"""Splits the kubeadm documents of a Clusterfile: settings with a field of their own in SealCluster move there, the rest stays a document.
+"""Splits other people's kubeadm documents: a setting with a field of its own in SealCluster moves there.
 
-Settings that SealCluster determines itself are dropped: host names and addresses, tokens, and values equal to its defaults. A note
-reports each dropped setting that the user might miss.
+Settings that SealCluster determines itself are dropped: host names and addresses, tokens, and generated defaults. A
+note reports each one that the user might miss. Everything else stays as it was typed.
 """
 
 from __future__ import annotations
 
+import copy
+import ipaddress
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS, check_kube_proxy, check_kubelet
+from sealcluster.api import Network
+from sealcluster.api.scalars import is_ipv4, is_ipv4_network
+from sealcluster.render.clusterfile import generated
+from sealcluster.render.kubeadm.components import check_kube_proxy, check_kubelet
 from sealcluster.render.kubeadm.convert import read_documents
-from sealcluster.render.kubeadm.defaults import api_server_sans, cluster_defaults, registration_defaults
-from sealcluster.render.kubeadm.inputs import ClusterInputs, FieldError, KubeadmDocuments, kubernetes_minor
+from sealcluster.render.kubeadm.dialects import has_go_names, ordinary
+from sealcluster.render.kubeadm.inputs import NEWEST_MINOR, FieldError, KubeadmDocuments
 
-_NEWEST_MINOR = 37
-_SAN = re.compile(r"(\*\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?")
 _GO_DURATION = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?")
 _UNITS = (("y", 365 * 86400), ("d", 86400), ("h", 3600), ("m", 60), ("s", 1))
+_ENDPOINT = re.compile(r"(?:https://)?([-.a-zA-Z0-9]+)(?::([0-9]{1,5}))?")
 _PROXY_MODES = ("ipvs", "nftables", "iptables")
+_HOST_FLAGS = {
+    "node-ip",
+    "hostname-override",
+    "image-service-endpoint",
+    "container-runtime-endpoint",
+    "pod-infra-container-image",
+}
+_KUBELET_MANAGED = ("containerRuntimeEndpoint", "imageServiceEndpoint", "staticPodPath")
+_UNHARDENED = {"podPidsLimit": -1, "seccompDefault": False}
+_CGROUPFS_RUNTIME = re.compile(r"SystemdCgroup\s*=\s*false")
+_NO_GATES = ("feature-gates", "")
+"""sealos writes this flag everywhere. Its only effect is to remove the user's gates."""
+_PLACEHOLDER_ADDRESS = "1.2.3.4"
+"""What `kubeadm config print init-defaults` writes."""
+_FORMER_TAINT = {"key": "node-role.kubernetes.io/master", "effect": "NoSchedule"}
+"""What its older versions write. Today's CoreDNS does not tolerate it."""
 
-_HOST_FLAGS = {"node-ip", "hostname-override", "image-service-endpoint", "container-runtime-endpoint", "pod-infra-container-image"}
-_KUBELET_MANAGED = {"clusterDomain", "clusterDNS", "containerRuntimeEndpoint", "imageServiceEndpoint", "staticPodPath"}
+Document = dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Surroundings:
+    """What is known of the cluster for which the documents are."""
+
+    source: str
+    """Name of the file, with which the paths in errors begin."""
+    addresses: tuple[str, ...]
+    images: tuple[str, ...]
+    config_texts: tuple[str, ...]
+
+    @property
+    def version(self) -> str:
+        """Kubernetes version that the tag of an image suggests; empty if none does."""
+        tags = (re.search(r"(?:^|/)kubernetes[-a-z]*:(v1\.\d+\.\d+)", ref) for ref in self.images)
+        return next((tag[1] for tag in tags if tag), "")
+
+    @property
+    def runtime_uses_cgroupfs(self) -> bool:
+        """True if a Config object changes containerd's cgroup driver. Without one, images use systemd."""
+        return any(_CGROUPFS_RUNTIME.search(text) for text in self.config_texts)
 
 
 @dataclass(slots=True)
 class Sections:
     """Parts of SealCluster's spec that come from kubeadm documents."""
 
-    network: dict[str, Any] = field(default_factory=dict)
-    endpoint: dict[str, Any] = field(default_factory=dict)
-    certificates: dict[str, Any] = field(default_factory=dict)
-    kubeadm: dict[str, Any] = field(default_factory=dict)
+    network: Document = field(default_factory=dict)
+    endpoint: Document = field(default_factory=dict)
+    certificates: Document = field(default_factory=dict)
+    kubeadm: Document = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
 
-
-def split_documents(documents: KubeadmDocuments, addresses: tuple[str, ...], vip: str) -> Sections:
-    """Split the documents of a Clusterfile. `addresses` are its hosts' addresses, which every API server certificate contains anyway."""
-    minor = _minor(documents.cluster)
-    read = read_documents(documents, "Clusterfile", minor)
-    sections = Sections()
-    cluster = _cluster(read["cluster"], addresses, vip, minor, sections)
-    proxy = _kube_proxy(check_kube_proxy(documents.kube_proxy, minor, "Clusterfile.kubeProxy", strict=False), vip, sections)
-    kept = {
-        "cluster": cluster,
-        "init": _init(read["init"], sections),
-        "join": _join(read["join"], sections),
-        "kubelet": _kubelet(check_kubelet(documents.kubelet, minor, "Clusterfile.kubelet", strict=False)),
-        "kubeProxy": proxy,
-    }
-    sections.kubeadm = {name: document for name, document in kept.items() if document}
-    return sections
+    def parts(self) -> dict[str, Document]:
+        """Return the parts that are not empty, by their names in the spec."""
+        found = {name: getattr(self, name) for name in ("network", "endpoint", "certificates", "kubeadm")}
+        return {name: part for name, part in found.items() if part}
 
 
-def _minor(cluster: Mapping[str, Any]) -> int:
-    version = cluster.get("kubernetesVersion")
-    return kubernetes_minor(str(version)) if version else _NEWEST_MINOR
+def split_documents(documents: KubeadmDocuments, around: Surroundings) -> Sections:
+    """Split the documents. One that spec.kubeadm takes as it is stays the same. Raises FieldError."""
+    own = {key: copy.deepcopy(ordinary(document)) for key, document in documents.items()}
+    read_documents(KubeadmDocuments.of(own), around.source, NEWEST_MINOR)
+    check_kubelet(own["kubelet"], NEWEST_MINOR, f"{around.source}.kubelet", strict=False)
+    check_kube_proxy(own["kubeProxy"], NEWEST_MINOR, f"{around.source}.kubeProxy", strict=False)
+    splitter = _Splitter(around)
+    splitter.drop_generated(own, documents)
+    splitter.cluster(own["cluster"])
+    splitter.init(own["init"])
+    splitter.join(own["join"])
+    splitter.kubelet(own["kubelet"])
+    splitter.kube_proxy(own["kubeProxy"])
+    splitter.sections.kubeadm = {key: left for key, left in own.items() if left.keys() - {"apiVersion", "kind"}}
+    splitter.sections.notes = list(dict.fromkeys(splitter.sections.notes))
+    return splitter.sections
 
 
-def _cluster(document: dict[str, Any], addresses: tuple[str, ...], vip: str, minor: int, sections: Sections) -> dict[str, Any]:
-    if "external" in document.get("etcd", {}):
-        raise FieldError("Clusterfile.cluster.etcd.external", "external etcd is not supported")
-    document.pop("kubernetesVersion", None)
-    if document.pop("clusterName", "kubernetes") != "kubernetes":
-        sections.notes.append("ClusterConfiguration.clusterName is dropped: the cluster's name is metadata.name")
-    if document.pop("certificatesDir", "/etc/kubernetes/pki") != "/etc/kubernetes/pki":
-        sections.notes.append("ClusterConfiguration.certificatesDir is dropped: certificates are always in /etc/kubernetes/pki")
-    sections.network.update(document.pop("networking", {}))
-    endpoint = document.pop("controlPlaneEndpoint", "")
-    if endpoint:
-        host, _, port = endpoint.rpartition(":")
-        if not host or not port.isdigit():
-            raise FieldError("Clusterfile.cluster.controlPlaneEndpoint", f"{endpoint!r} is not host:port")
-        sections.endpoint.update({"domain": host, "port": int(port)})
-    for name, target in (("certificateValidityPeriod", "validity"), ("caCertificateValidityPeriod", "caValidity")):
-        if name in document:
-            sections.certificates[target] = _period(document.pop(name), f"Clusterfile.cluster.{name}")
-    inputs = ClusterInputs(f"v1.{minor}.0", addresses, endpoint_domain=sections.endpoint.get("domain", "apiserver.cluster.local"), vip=vip)
-    _take_sans(document.get("apiServer", {}), api_server_sans(inputs), sections)
-    for component in ("apiServer", "controllerManager", "scheduler"):
-        _drop_blank_gates(document.get(component, {}))
-    return without(document, cluster_defaults(inputs))
+class _Splitter:
+    """Takes settings out of the documents, which it changes, and collects them in `sections`."""
+
+    def __init__(self, around: Surroundings) -> None:
+        self.around = around
+        self.sections = Sections()
+        self.note = self.sections.notes.append
+
+    def drop_generated(self, own: dict[str, Document], typed: KubeadmDocuments) -> None:
+        before = copy.deepcopy(own)
+        for key, defaults in (("kubelet", generated.KUBELET), ("kubeProxy", generated.KUBE_PROXY)):
+            if generated.is_generated(own[key], defaults):
+                own[key] = generated.changed_settings(own[key], defaults)
+        if has_go_names(typed.cluster):
+            for path in (("apiServer",), ("controllerManager",), ("scheduler",), ("etcd", "local")):
+                _drop_generated_flags_and_volumes(_section(own["cluster"], *path))
+        for key, document in (("init", typed.init), ("join", typed.join)):
+            if has_go_names(document):
+                timeouts = _section(own[key], "timeouts")
+                own[key]["timeouts"] = dict(pair for pair in timeouts.items() if pair not in generated.TIMEOUTS.items())
+                _section(own[key], "nodeRegistration").pop("imagePullSerial", None)
+        for key in [key for key in own if own[key] != before[key]]:
+            _drop_empty_sections(own[key])
+            self.note(
+                "values that sealos generated are dropped, so SealCluster's defaults apply: metrics ports stay on "
+                "localhost (bind-address, metricsBindAddress), and pods get podPidsLimit and seccompDefault"
+            )
+
+    def cluster(self, document: Document) -> None:
+        where = f"{self.around.source}.cluster"
+        if _section(document, "etcd").pop("external", None):
+            raise FieldError(f"{where}.etcd.external", "external etcd is not supported")
+        version = str(document.pop("kubernetesVersion", None) or "")
+        if version and version.removeprefix("v") != self.around.version.removeprefix("v"):
+            self.note("ClusterConfiguration.kubernetesVersion is dropped: the images decide the version")
+        if document.pop("clusterName", None) not in (None, "", "kubernetes"):
+            self.note("ClusterConfiguration.clusterName is dropped: the cluster's name is metadata.name")
+        if document.pop("certificatesDir", None) not in (None, "", "/etc/kubernetes/pki"):
+            self.note("ClusterConfiguration.certificatesDir is dropped: certificates are always in /etc/kubernetes/pki")
+        if document.get("imageRepository") not in (None, "", "registry.k8s.io"):
+            self.note("ClusterConfiguration.imageRepository stays: remove it unless the cluster image was built for it")
+        networking = document.pop("networking", None) or {}
+        self.sections.network.update({name: value for name, value in networking.items() if value})
+        for name, target in (("certificateValidityPeriod", "validity"), ("caCertificateValidityPeriod", "caValidity")):
+            if period := document.pop(name, None):
+                self.sections.certificates[target] = _period(period, f"{where}.{name}")
+        if endpoint := document.pop("controlPlaneEndpoint", None):
+            self._endpoint(str(endpoint), document)
+        for component in ("apiServer", "controllerManager", "scheduler"):
+            _drop_flags(_section(document, component), "extraArgs", lambda *flag: flag == _NO_GATES)
+
+    def _endpoint(self, endpoint: str, document: Document) -> None:
+        match = _ENDPOINT.fullmatch(endpoint)
+        if match is None:
+            raise FieldError(
+                f"{self.around.source}.cluster.controlPlaneEndpoint",
+                f"{endpoint!r} must be a name or an IPv4 address, with or without :port",
+            )
+        host, port = match[1].lower(), match[2]
+        if not is_ipv4(host):
+            self.sections.endpoint.update({"domain": host, **({"port": int(port)} if port else {})})
+            return
+        api_server = document["apiServer"] = _section(document, "apiServer")
+        api_server["certSANs"] = generated.distinct([*(api_server.get("certSANs") or ()), host])
+        self.note(
+            f"ClusterConfiguration.controlPlaneEndpoint only gets {host} into the certificates, because each worker "
+            "balances the API servers itself: for a load balancer of yours, set spec.endpoint.vip and "
+            "loadBalancer: External; for an address that moves between hosts, set spec.endpoint.address"
+        )
+
+    def init(self, document: Document) -> None:
+        for name in ("bootstrapTokens", "certificateKey"):
+            if document.pop(name, None):
+                self.note(f"InitConfiguration.{name} is dropped: tokens and keys are created for each join")
+        local = document.pop("localAPIEndpoint", None) or {}
+        address = local.get("advertiseAddress")
+        if address and address not in (*self.around.addresses, _PLACEHOLDER_ADDRESS):
+            self.note(f"InitConfiguration's advertiseAddress {address} is dropped: set it as nodeIP of its host")
+        if port := local.get("bindPort"):
+            if port != self.sections.endpoint.get("port", port):
+                self.note(f"the port of controlPlaneEndpoint is dropped: the API servers listen on {port}")
+            if port != 6443 or "port" in self.sections.endpoint:
+                self.sections.endpoint["port"] = port
+        self._registration(document)
+
+    def join(self, document: Document) -> None:
+        discovery = document.pop("discovery", None) or {}
+        timeout = discovery.pop("timeout", None)
+        control_plane = document.pop("controlPlane", None) or {}
+        if any(discovery.values()) or control_plane.get("certificateKey"):
+            self.note("JoinConfiguration.discovery is dropped: tokens and keys are created for each join")
+        if timeout not in (None, "5m0s", "5m"):  # kubeadm's default, which sealos writes explicitly
+            document.pop("apiVersion", None)  # v1beta3 has it only below `discovery`, which spec.kubeadm refuses
+            document["timeouts"] = {"discovery": timeout, **_section(document, "timeouts")}
+        document.pop("caCertPath", None)
+        self._registration(document)
+
+    def _registration(self, document: Document) -> None:
+        """Drop the settings that SealCluster derives from each host."""
+        registration = _section(document, "nodeRegistration")
+        before = copy.deepcopy(registration)
+        if registration.pop("name", None):
+            self.note("nodeRegistration.name is dropped: each Node has the name of its entry in spec.hosts")
+        if registration.get("taints") == [_FORMER_TAINT]:
+            del registration["taints"]
+            self.note(f"the taint {_FORMER_TAINT['key']} is dropped: kubeadm sets the one that its version needs")
+        if "containerd" not in str(registration.pop("criSocket", None) or "containerd"):
+            self.note("nodeRegistration.criSocket is dropped: the container runtime is containerd")
+        for name, value in _drop_flags(registration, "kubeletExtraArgs", lambda name, _: name in _HOST_FLAGS):
+            if value not in self.around.addresses:
+                self.note(f"the kubelet's flag {name} is dropped: SealCluster sets it for each host")
+        _drop_flags(registration, "kubeletExtraArgs", self._is_wrong_driver_flag)
+        if registration != before and not any(value is not None for value in registration.values()):
+            del document["nodeRegistration"]
+
+    def kubelet(self, document: Document) -> None:
+        for name in _KUBELET_MANAGED:
+            document.pop(name, None)
+        if self._wrong_driver(document.get("cgroupDriver")):
+            del document["cgroupDriver"]
+        if (domain := document.pop("clusterDomain", None)) not in (None, "", Network().dns_domain):
+            self._network("dnsDomain", domain, "KubeletConfiguration.clusterDomain")
+        if (servers := document.pop("clusterDNS", None)) and servers != [self._dns_address()]:
+            self.note("KubeletConfiguration.clusterDNS is dropped: pods use the tenth address of the service network")
+        for name, value in _UNHARDENED.items():
+            if document.get(name) == value:
+                self.note(f"KubeletConfiguration.{name} turns off a hardened default: remove it unless you need that")
+
+    def _is_wrong_driver_flag(self, name: str, value: str) -> bool:
+        return name == "cgroup-driver" and self._wrong_driver(value)
+
+    def _wrong_driver(self, driver: object) -> bool:
+        if driver != "cgroupfs" or self.around.runtime_uses_cgroupfs:
+            return False
+        self.note("the kubelet's cgroup driver cgroupfs is dropped: it must be that of the image's containerd, systemd")
+        return True
+
+    def _dns_address(self) -> str:
+        subnet = str(self.sections.network.get("serviceSubnet", Network().service_subnet))
+        return str(ipaddress.IPv4Network(subnet).network_address + 10) if is_ipv4_network(subnet) else ""
+
+    def kube_proxy(self, document: Document) -> None:
+        mode = document.pop("mode", None)
+        if mode in _PROXY_MODES:
+            self.sections.network["proxyMode"] = mode
+        elif mode:
+            raise FieldError(f"{self.around.source}.kubeProxy.mode", f"{mode!r} must be one of {', '.join(_PROXY_MODES)}")
+        if subnet := document.pop("clusterCIDR", None):
+            self._network("podSubnet", subnet, "KubeProxyConfiguration.clusterCIDR")
+
+    def _network(self, name: str, value: object, origin: str) -> None:
+        if self.sections.network.setdefault(name, value) != value:
+            self.note(f"{origin} is dropped: it differs from networking.{name}, which decides")
 
 
-def _take_sans(api_server: dict[str, Any], known: list[str], sections: Sections) -> None:
-    new = [name for name in api_server.pop("certSANs", []) if name not in known]
-    sans = [name for name in new if _SAN.fullmatch(name)]
-    if sans:
-        sections.certificates["extraSANs"] = sans
-    if len(sans) < len(new):
-        api_server["certSANs"] = [name for name in new if name not in sans]
+def _section(document: Document, *path: str) -> Document:
+    """Return the map at this path; a new, empty one if there is none."""
+    for name in path:
+        found = document.get(name)
+        document = found if isinstance(found, dict) else {}
+    return document
 
 
-def _drop_blank_gates(component: dict[str, Any]) -> None:
-    """Remove the empty --feature-gates flag that sealos writes everywhere. Its only effect was to remove the user's gates."""
-    if "extraArgs" in component:
-        component["extraArgs"] = [flag for flag in component["extraArgs"] if (flag["name"], flag["value"]) != ("feature-gates", "")]
+def _flags(component: Document, name: str) -> list[tuple[str, str]]:
+    """Return names and values of flags in either form: a map (v1beta3) or a list (v1beta4)."""
+    flags = component.get(name) or {}
+    pairs = flags.items() if isinstance(flags, Mapping) else ((flag["name"], flag["value"]) for flag in flags)
+    return [(flag, str(value).lower() if isinstance(value, bool) else str(value)) for flag, value in pairs]
 
 
-def _init(document: dict[str, Any], sections: Sections) -> dict[str, Any]:
-    for name in ("bootstrapTokens", "certificateKey"):
-        if document.pop(name, None):
-            sections.notes.append(f"InitConfiguration.{name} is dropped: tokens and keys are created for each join")
-    port = document.pop("localAPIEndpoint", {}).get("bindPort", 6443)
-    if port != sections.endpoint.get("port", port):
-        raise FieldError("Clusterfile.init.localAPIEndpoint.bindPort", "differs from the port of controlPlaneEndpoint")
-    if port != 6443:
-        sections.endpoint["port"] = port
-    return _registration(document)
+def _drop_flags(component: Document, name: str, unwanted: Callable[[str, str], bool]) -> list[tuple[str, str]]:
+    """Remove flags and return them. The others keep their form."""
+    pairs = _flags(component, name)
+    dropped = [pair for pair in pairs if unwanted(*pair)]
+    if dropped:
+        flags = component.pop(name)
+        entries = flags.items() if isinstance(flags, Mapping) else flags
+        kept = [entry for entry, pair in zip(entries, pairs, strict=True) if pair not in dropped]
+        if kept:
+            component[name] = type(flags)(kept)
+    return dropped
 
 
-def _join(document: dict[str, Any], sections: Sections) -> dict[str, Any]:
-    discovery = document.pop("discovery", {})
-    control_plane = document.pop("controlPlane", {})
-    if any(discovery.values()) or control_plane.get("certificateKey"):
-        sections.notes.append("JoinConfiguration.discovery and certificateKey are dropped: tokens and keys are created for each join")
-    document.pop("caCertPath", None)
-    timeouts = document.get("timeouts", {})
-    if timeouts.get("discovery") in ("5m0s", "5m"):
-        timeouts.pop("discovery")  # kubeadm's default, which sealos writes explicitly
-    return _registration(document)
+def _drop_generated_flags_and_volumes(component: Document) -> None:
+    _drop_flags(component, "extraArgs", lambda *flag: flag in generated.FLAGS)
+    values = [value for _, value in _flags(component, "extraArgs")]
+    volumes = []
+    for volume in generated.distinct(component.pop("extraVolumes", [])):
+        path = volume.get("hostPath") if isinstance(volume, dict) else None
+        is_generated = path is not None and (str(volume.get("name")), str(path)) in generated.VOLUMES
+        if not is_generated or any(value.startswith(f"{path}/") for value in values):  # the user's flags may need it
+            volumes.append(volume)
+    if volumes:
+        component["extraVolumes"] = volumes
 
 
-def _registration(document: dict[str, Any]) -> dict[str, Any]:
-    """Return the document without nodeRegistration settings that SealCluster derives from the host."""
-    registration = document.get("nodeRegistration", {})
-    for name in ("name", "criSocket"):
-        registration.pop(name, None)
-    flags = registration.get("kubeletExtraArgs", [])
-    registration["kubeletExtraArgs"] = [flag for flag in flags if flag["name"] not in _HOST_FLAGS]
-    return without(document, {"nodeRegistration": registration_defaults(ClusterInputs(f"v1.{_NEWEST_MINOR}.0", ()))})
+def _drop_empty_sections(document: Document) -> None:
+    for name, value in list(document.items()):
+        if isinstance(value, dict):
+            _drop_empty_sections(value)
+            if not value:
+                del document[name]
 
 
-def _kubelet(document: dict[str, Any]) -> dict[str, Any]:
-    return without({name: value for name, value in document.items() if name not in _KUBELET_MANAGED}, KUBELET_DEFAULTS)
-
-
-def _kube_proxy(document: dict[str, Any], vip: str, sections: Sections) -> dict[str, Any]:
-    mode = document.pop("mode", "")
-    if mode in _PROXY_MODES:
-        sections.network["proxyMode"] = mode
-    elif mode:
-        raise FieldError("Clusterfile.kubeProxy.mode", f"{mode!r} must be one of {', '.join(_PROXY_MODES)}")
-    document.pop("clusterCIDR", None)
-    ipvs = document.get("ipvs") or {}
-    if "excludeCIDRs" in ipvs:
-        ipvs = {**ipvs, "excludeCIDRs": [cidr for cidr in ipvs["excludeCIDRs"] or [] if cidr != f"{vip}/32"]}
-        document["ipvs"] = ipvs
-    return without(document, {})
-
-
-def without(document: Mapping[str, Any], defaults: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings that differ from the defaults. Drops empty maps, and lists without remaining entries."""
-    kept: dict[str, Any] = {}
-    for name, value in document.items():
-        default = defaults.get(name)
-        if isinstance(value, Mapping):
-            rest = without(value, default if isinstance(default, Mapping) else {})
-            if rest:
-                kept[name] = rest
-        elif isinstance(value, list) and name != "taints":
-            known = default if isinstance(default, list) else []
-            entries = [entry for entry in value if entry not in known]
-            if entries:
-                kept[name] = entries
-        elif value != default or default is None:
-            kept[name] = value
-    return kept
-
-
-def _period(text: str, where: str) -> str:
-    """Convert a Go duration to ours: ``87600h0m0s`` becomes ``10y``."""
+def _period(text: object, where: str) -> str:
+    """Convert a Go duration to the largest unit: ``87600h0m0s`` becomes ``10y``."""
     match = _GO_DURATION.fullmatch(str(text))
     hours, minutes, seconds = (int(part or 0) for part in match.groups()) if match else (0, 0, 0)
     total = hours * 3600 + minutes * 60 + seconds

@@ -11,26 +11,20 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-import yaml
-
-from sealcluster.core import yaml_reader
+from sealcluster.core import user_yaml
+from sealcluster.render.clusterfile.configs import convert_config
+from sealcluster.render.clusterfile.differences import reduce_documents
 from sealcluster.render.clusterfile.hosts import RequiredSecret, convert_hosts, convert_ssh, environment
-from sealcluster.render.clusterfile.kubeadm import Sections, split_documents
+from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
+from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 from sealcluster.render.clusterfile.writer import CLUSTER_API
-from sealcluster.render.kubeadm.documents import parse_documents
-from sealcluster.render.kubeadm.inputs import FieldError
+from sealcluster.render.kubeadm.documents import by_kind
+from sealcluster.render.kubeadm.inputs import KEYS_BY_KIND, UNUSED_KINDS, FieldError, KubeadmDocuments
 
-DEFAULT_VIP = "10.103.97.2"
-
-_KUBEADM_KINDS = (
-    "ClusterConfiguration",
-    "InitConfiguration",
-    "JoinConfiguration",
-    "KubeletConfiguration",
-    "KubeProxyConfiguration",
-)
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
-_STRATEGIES = ("merge", "override", "insert", "append")
+_SPEC_FIELDS = {"image", "ssh", "hosts", "env", "command"}
+_HOST_FIELDS = {"ips", "roles", "env", "ssh"}
+_SSH_FIELDS = {"user", "passwd", "pk", "pkName", "pkData", "pkPasswd", "port"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +40,12 @@ class Converted:
 
     def manifest(self) -> dict[str, Any]:
         """Return the SealCluster object."""
-        return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": {"name": self.name}, "spec": self.spec}
+        return {
+            "apiVersion": "sealcluster.io/v1alpha1",
+            "kind": "SealCluster",
+            "metadata": {"name": self.name},
+            "spec": self.spec,
+        }
 
 
 def parse_clusterfile(text: str) -> Converted:
@@ -54,48 +53,65 @@ def parse_clusterfile(text: str) -> Converted:
     try:
         return _converted(text)
     except (TypeError, AttributeError, KeyError, ValueError) as error:  # a value of the wrong type
-        raise FieldError("Clusterfile", f"contains a value of the wrong type ({type(error).__name__})") from error
+        raise FieldError("Clusterfile", "contains a value of the wrong type: check the indentation") from error
 
 
 def _converted(text: str) -> Converted:
-    cluster, configs, kubeadm = _documents(text)
+    notes = [
+        "host names are generated: rename each host after its machine, because the Node gets the same name",
+        "sealos accepts any SSH host key, SealCluster does not: set spec.ssh.hostKeys (knownHostsSecretRef or TrustOnFirstUse)",
+    ]
+    cluster, config_documents, kubeadm = _documents(text, notes)
     name = _cluster_name(cluster)
     spec = _map(cluster.get("spec"), "spec")
-    notes = ["host names are generated: rename each host after its machine, because the Node gets the same name"]
     images = _images(spec)
     ssh, secrets = convert_ssh(_map(spec.get("ssh"), "spec.ssh"), name)
     hosts, host_secrets = convert_hosts(spec.get("hosts"), ssh, name)
+    notes += [f"{path} is dropped: a sealos Cluster has no such field" for path in _unknown_fields(spec)]
     env = environment(spec.get("env"), "spec.env")
+    for variable in ("registryUsername", "registryPassword"):
+        if env.pop(variable, None) is not None:
+            notes.append(f"the variable {variable} is dropped: every cluster gets a login of its own for its registry")
+    configs = [convert_config(config, number, images, notes) for number, config in enumerate(config_documents, 1)]
+    around = Surroundings(
+        "Clusterfile",
+        addresses=tuple(host["address"] for host in hosts),
+        images=tuple(image["ref"] for image in images),
+        config_texts=tuple(config["data"] for config in configs),
+    )
     vip = env.get("defaultVIP", DEFAULT_VIP)
-    sections = split_documents(parse_documents(yaml.safe_dump_all(kubeadm), "Clusterfile"), tuple(host["address"] for host in hosts), vip)
+    sections = split_documents(KubeadmDocuments.of(by_kind(kubeadm, "Clusterfile")), around)
+    reduce_documents(sections, around, vip)
+    vip = usable_vip(vip, sections.network, notes)
     if vip != DEFAULT_VIP:
         sections.endpoint["vip"] = vip
-    if not ssh.get("hostKeys"):
-        notes.append(
-            "sealos accepts any SSH host key, SealCluster does not: set spec.ssh.hostKeys (knownHostsSecretRef or TrustOnFirstUse)"
-        )
-    converted: dict[str, Any] = {"images": images, "hosts": hosts, "ssh": ssh}
-    if env:
-        converted["env"] = env
-    if configs:
-        converted["configs"] = [_config(config, number, images) for number, config in enumerate(configs, 1)]
-    registry = _registry(env)
-    if registry:
-        converted["registry"] = registry
-    converted.update(_non_empty(sections))
+    parts = {"images": images, "hosts": hosts, "ssh": ssh, "env": env, "configs": configs, "registry": _registry(env)}
+    converted = {key: part for key, part in parts.items() if part} | sections.parts()
     return Converted(name, converted, (*secrets, *host_secrets), (*notes, *sections.notes))
 
 
-def _documents(text: str) -> tuple[dict[str, Any], list[dict[str, Any]], list[dict[str, Any]]]:
+def _unknown_fields(spec: Mapping[str, Any]) -> list[str]:
+    """Return the paths of fields that are mistyped or wrongly indented. sealos ignores them."""
+    maps = [("spec", spec, _SPEC_FIELDS), ("spec.ssh", spec.get("ssh"), _SSH_FIELDS)]
+    for number, block in enumerate(spec["hosts"]):
+        maps += [
+            (f"spec.hosts[{number}]", block, _HOST_FIELDS),
+            (f"spec.hosts[{number}].ssh", block.get("ssh"), _SSH_FIELDS),
+        ]
+    return [f"{path}.{name}" for path, found, known in maps for name in found or () if name not in known]
+
+
+def _documents(text: str, notes: list[str]) -> tuple[dict[str, Any], list[dict[str, Any]], list[dict[str, Any]]]:
     """Return the Cluster document, the Configs and the kubeadm documents."""
     if "{{" in text:
         raise FieldError(
-            "Clusterfile", "is a Go template: render it before you convert it (`sealos apply` does so with --values and --set)"
+            "Clusterfile",
+            "is a Go template: render it before you convert it (`sealos apply` does so with --values and --set)",
         )
     try:
-        parsed = [document for document in yaml_reader.load(text) if document is not None]
-    except yaml_reader.UNREADABLE as error:
-        raise FieldError("Clusterfile", yaml_reader.describe(error)) from None
+        parsed = user_yaml.load(text)
+    except user_yaml.Unreadable as error:
+        raise FieldError("Clusterfile", str(error)) from None
     clusters, configs, kubeadm = [], [], []
     for number, document in enumerate(parsed, 1):
         kind = document.get("kind") if isinstance(document, dict) else None
@@ -103,8 +119,10 @@ def _documents(text: str) -> tuple[dict[str, Any], list[dict[str, Any]], list[di
             clusters.append(document)
         elif kind == "Config":
             configs.append(document)
-        elif kind in _KUBEADM_KINDS:
+        elif kind in KEYS_BY_KIND:
             kubeadm.append(document)
+        elif kind in UNUSED_KINDS:
+            notes.append(f"{kind} is dropped: SealCluster does not use it")
         elif kind is None:
             raise FieldError("Clusterfile", f"document {number} has no kind (k3s flags are not supported)")
         else:
@@ -144,24 +162,6 @@ def _image_name(ref: str, taken: set[str]) -> str:
     return next(name for name in names if name not in taken)
 
 
-def _config(document: Mapping[str, Any], number: int, images: list[dict[str, Any]]) -> dict[str, Any]:
-    where = f"Config {_map(document.get('metadata'), 'metadata').get('name', number)}"
-    spec = _map(document.get("spec"), f"{where}: spec")
-    for name in ("path", "data"):
-        if not isinstance(spec.get(name), str) or not spec[name]:
-            raise FieldError(f"{where}: spec.{name}", "must be a non-empty string")
-    strategy = spec.get("strategy") or "override"
-    if strategy not in _STRATEGIES:
-        raise FieldError(f"{where}: spec.strategy", f"{strategy!r} must be one of {', '.join(_STRATEGIES)}")
-    config = {"path": spec["path"], "strategy": strategy, "data": spec["data"]}
-    if spec.get("match"):
-        matching = [image["name"] for image in images if image["ref"] == spec["match"]]
-        if not matching:
-            raise FieldError(f"{where}: spec.match", f"{spec['match']!r} is not in spec.image")
-        config["match"] = matching[0]
-    return config
-
-
 def _registry(env: Mapping[str, str]) -> dict[str, Any]:
     registry: dict[str, Any] = {}
     if "registryDomain" in env:
@@ -172,16 +172,6 @@ def _registry(env: Mapping[str, str]) -> dict[str, Any]:
             raise FieldError("spec.env", "registryPort is not a port number")
         registry["port"] = int(port)
     return registry
-
-
-def _non_empty(sections: Sections) -> dict[str, Any]:
-    found = {
-        "network": sections.network,
-        "endpoint": sections.endpoint,
-        "certificates": sections.certificates,
-        "kubeadm": sections.kubeadm,
-    }
-    return {name: section for name, section in found.items() if section}
 
 
 def _map(value: Any, where: str) -> dict[str, Any]:

@@ -22,9 +22,10 @@ from sealcluster.render.kubeadm.components import (
 )
 from sealcluster.render.kubeadm.convert import read_documents, write_documents
 from sealcluster.render.kubeadm.defaults import cluster_defaults, registration_defaults
+from sealcluster.render.kubeadm.dialects import ordinary
 from sealcluster.render.kubeadm.enforced import enforce_cluster, enforce_init, enforce_join, reject_conflicts, reject_unsupported
 from sealcluster.render.kubeadm.hardening import harden_cluster, harden_kubelet
-from sealcluster.render.kubeadm.inputs import ClusterInputs, Discovery, FieldError, KubeadmDocuments, NodeInputs
+from sealcluster.render.kubeadm.inputs import KEYS_BY_KIND, ClusterInputs, Discovery, FieldError, KubeadmDocuments, NodeInputs
 from sealcluster.render.kubeadm.merge import merge, union
 from sealcluster.render.yaml_writer import dump
 
@@ -32,14 +33,6 @@ IMAGE_DOCUMENTS = "etc/kubeadm.yml"
 """Path of the documents in an image. Also the path prefix in errors about them."""
 LARGEST_DOCUMENTS = 64 << 10
 """Maximum size, as `yaml_reader.MAX_SIZE`. Every plan parses and renders the documents again. Known images use an eighth of it."""
-
-_KEYS = {
-    "ClusterConfiguration": "cluster",
-    "InitConfiguration": "init",
-    "JoinConfiguration": "join",
-    "KubeletConfiguration": "kubelet",
-    "KubeProxyConfiguration": "kube_proxy",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,17 +116,22 @@ def parse_documents(text: str, where: str = IMAGE_DOCUMENTS) -> KubeadmDocuments
         parsed = yaml_reader.load(text, LARGEST_DOCUMENTS)
     except yaml_reader.UNREADABLE as error:
         raise FieldError(where, yaml_reader.describe(error)) from None
+    return KubeadmDocuments.of({key: ordinary(document) for key, document in by_kind(parsed, where).items()})
+
+
+def by_kind(documents: list[Any], where: str) -> dict[str, dict[str, Any]]:
+    """Return the documents by their keys below spec.kubeadm. Raises FieldError for other kinds, and for two of a kind."""
     found: dict[str, dict[str, Any]] = {}
-    for number, document in enumerate(parsed, 1):
+    for number, document in enumerate(documents, 1):
         if document is None:
             continue
         kind = document.get("kind") if isinstance(document, dict) else None
-        if kind not in _KEYS:
-            raise FieldError(where, f"document {number} is of kind {kind!r}, expected one of {', '.join(_KEYS)}")
-        if _KEYS[kind] in found:
+        if not isinstance(kind, str) or kind not in KEYS_BY_KIND:
+            raise FieldError(where, f"document {number} is of kind {kind!r}, expected one of {', '.join(KEYS_BY_KIND)}")
+        if KEYS_BY_KIND[kind] in found:
             raise FieldError(where, f"document {number} is the second {kind}")
-        found[_KEYS[kind]] = document
-    return KubeadmDocuments(**found)
+        found[KEYS_BY_KIND[kind]] = document
+    return found
 
 
 def _user(cluster: ClusterInputs) -> dict[str, dict[str, Any]]:

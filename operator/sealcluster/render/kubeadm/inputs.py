@@ -14,8 +14,21 @@ ProxyMode = Literal["ipvs", "nftables", "iptables"]
 Document = Mapping[str, Any]
 
 OLDEST_MINOR = 23
+NEWEST_MINOR = 37
+"""Stands in for the minor of a cluster whose images are not resolved yet."""
 V1BETA4_MINOR = 31
 """First Kubernetes minor whose kubeadm supports kubeadm.k8s.io/v1beta4."""
+
+KEYS_BY_KIND = {
+    "ClusterConfiguration": "cluster",
+    "InitConfiguration": "init",
+    "JoinConfiguration": "join",
+    "KubeletConfiguration": "kubelet",
+    "KubeProxyConfiguration": "kubeProxy",
+}
+"""Key below spec.kubeadm of each kind of document."""
+UNUSED_KINDS = ("ResetConfiguration", "UpgradeConfiguration")
+"""kubeadm's other kinds."""
 
 _VERSION = re.compile(r"v?1\.(\d+)\.(\d+)([-+].*)?")
 
@@ -50,6 +63,11 @@ class KubeadmDocuments:
     join: Document = field(default_factory=dict)
     kubelet: Document = field(default_factory=dict)
     kube_proxy: Document = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, documents: Mapping[str, Document]) -> KubeadmDocuments:
+        """Take the documents by their keys below spec.kubeadm."""
+        return cls(*(documents.get(key, {}) for key in KEYS_BY_KIND.values()))
 
     def items(self) -> tuple[tuple[str, Document], ...]:
         """Return pairs of key (below spec.kubeadm) and document, in a fixed order."""

@@ -1,0 +1,44 @@
+"""Sentences for the errors that pydantic finds. Its own texts show regular expressions and Python's types."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from pydantic import StringConstraints
+
+_MAP = "must be a map of names and values: check its indentation"
+_SENTENCES = {
+    "missing": "is required",
+    "extra_forbidden": "is not a field of SealCluster v1alpha1: check its spelling and indentation",
+    "bool_type": "must be true or false",
+    "bool_parsing": "must be true or false",
+    "string_type": "must be text: put it in quotes",
+    "int_type": "must be a whole number, without quotes or leading zeros",
+    "tuple_type": "must be a list: put it in [brackets], or begin each entry with '- '",
+    "dict_type": _MAP,
+    "mapping_type": _MAP,
+    "model_type": _MAP,
+    "enum": "must be {expected}",
+    "literal_error": "must be {expected}",
+    "string_too_short": "must not be empty",
+    "string_too_long": "must not be longer than {max_length} characters",
+    "too_short": "must not be empty",
+    "too_long": "must not have more than {max_length} entries",
+    "greater_than_equal": "must be at least {ge}",
+    "less_than_equal": "must be at most {le}",
+}
+_BY_PATTERN: dict[str, str] = {}
+
+
+def matching(pattern: str, sentence: str, *, max_length: int, min_length: int | None = None) -> StringConstraints:
+    """Returns the constraint for a text of this pattern. `sentence` is the error for any other text."""
+    _BY_PATTERN[pattern] = sentence
+    return StringConstraints(pattern=pattern, min_length=min_length, max_length=max_length)
+
+
+def message(kind: str, context: Mapping[str, Any], original: str) -> str:
+    """Returns the sentence for one of pydantic's errors. It never repeats the value."""
+    if kind == "string_pattern_mismatch":
+        return _BY_PATTERN.get(context["pattern"], "has the wrong form: see this field in the API reference")
+    if kind in _SENTENCES:
+        return _SENTENCES[kind].format_map(context)
+    return original.removeprefix("Value error, ").replace("Input should be", "must be")

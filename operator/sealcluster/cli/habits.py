@@ -1,0 +1,43 @@
+"""What to type instead of the commands and options that people know from sealos and kubectl."""
+
+from __future__ import annotations
+
+_REMOVE = "take them out of spec.hosts (`sealcluster status -o yaml > FILE`), then `sealcluster apply -f FILE`"
+_IMAGES = "see `sealcluster image --help`, or use an image tool such as skopeo"
+_PASSWORD = "pass --password-file FILE or --ask-password; other users of this machine could read an argument"
+
+COMMANDS = {
+    "add": "repeat `sealcluster run IMAGE…` with the new addresses in --masters or --nodes",
+    "reset": "run `sealcluster delete NAME --reset`",
+    "cert": "add the names to spec.certificates.extraSANs, then `sealcluster apply -f FILE`",
+    "scp": "put the file into an entry of spec.configs, or use scp",
+    "upgrade": "repeat `sealcluster run` with the newer image",
+    "create": "run `sealcluster run IMAGE… --masters ADDRESSES`, or `sealcluster apply -f FILE`",
+    "get": "run `sealcluster list` or `sealcluster status NAME`",
+    "describe": "run `sealcluster status NAME`",
+    "login": "put the login into a Secret of type kubernetes.io/dockerconfigjson, and name it in spec.pullSecretRefs",
+    **dict.fromkeys(("build", "images", "load", "pull", "push", "save", "tag"), _IMAGES),
+}
+
+_OPTIONS = {
+    "-p": _PASSWORD,
+    "--passwd": _PASSWORD,
+    "--password": _PASSWORD,
+    "--pk": "pass --key FILE",
+    "--pk-passwd": "pass --passphrase-file FILE",
+    "--debug": "pass -vv",
+    "--ips": "pass --hosts",
+    "--cmd": "set args of the image's entry in a manifest; `sealcluster gen` prints one",
+    "delete --masters": f"to remove hosts, {_REMOVE}",
+    "delete --nodes": f"to remove hosts, {_REMOVE}",
+    "delete --force": "pass --yes",
+    "apply --force": "pass --yes",
+    "run --force": "omit it: `run` asks nothing, and repeats only what has changed",
+    "run -f": "to use a manifest, run `sealcluster apply -f FILE`; `run` needs no --force",
+    "run --dry-run": "run `sealcluster gen` with the same arguments, then `sealcluster plan -f` on its output",
+}
+
+
+def for_option(command: str, option: str) -> str:
+    """Returns what to type instead of an option that the command does not have; empty if nothing is known."""
+    return _OPTIONS.get(f"{command} {option}", _OPTIONS.get(option, ""))
