@@ -6,6 +6,7 @@ was typed. No message quotes a value, which may be secret.
 
 from __future__ import annotations
 
+import gc
 import re
 from dataclasses import dataclass
 from typing import Any
@@ -28,6 +29,7 @@ _FLAG_FIELDS = {"extraargs", "kubeletextraargs"}
 """Flags in kubeadm documents, in lower case. They reach a command line, so `1.10` and `on` must stay as typed."""
 _OCTAL_OR_BASE_60 = re.compile(r"[-+]?0[0-9_]+|.*:.*")
 _INVISIBLE = re.compile("[\u00a0\u2007\u200b-\u200f\u202f\u2060\u3000\ufeff]")
+_RETYPE = "it has a no-break space or another invisible character: type the line again"
 _TYPOGRAPHIC = re.compile("[\u2018\u201c\u201e].*[\u2019\u201c\u201d]")
 
 
@@ -40,6 +42,8 @@ class Unreadable(ValueError):
 
 def load(text: str) -> list[Any]:
     """Returns the documents that are not empty. The items of a List count as documents. Raises Unreadable."""
+    collecting = gc.isenabled()
+    gc.disable()  # the nodes of a large file have no cycles, and looking for some would double the time
     try:
         _check_limits(text)
         documents = [_value(node, "") for node in yaml.compose_all(text, _Loader)]
@@ -47,6 +51,9 @@ def load(text: str) -> list[Any]:
         raise _syntax_error(text, error) from None
     except (yaml.YAMLError, UnicodeError):
         raise Unreadable("invalid YAML (it contains a control character)") from None
+    finally:
+        if collecting:
+            gc.enable()
     return [item for document in documents for item in _items(document) if item is not None]
 
 
@@ -63,8 +70,12 @@ def _syntax_error(text: str, error: yaml.MarkedYAMLError) -> Unreadable:
     line = lines[number - 1]
     if "\t" in line[: len(line) - len(line.lstrip())]:
         cause = "indent with spaces, not with tabs"
+    elif line.startswith("```"):
+        cause = "remove the lines with ```, which belong to Markdown"
     elif _INVISIBLE.search(line):
-        cause = "it has a no-break space or another invisible character: type the line again"
+        cause = _RETYPE
+    elif number > 1 and _INVISIBLE.search(lines[number - 2]):  # after a key, it joins two lines
+        number, cause = number - 1, _RETYPE
     else:
         cause = error.problem or "cannot be parsed"
     return Unreadable(f"line {number}: invalid YAML ({cause})")
@@ -144,7 +155,7 @@ def _mapping(node: yaml.MappingNode, field: str) -> dict[str, Any]:
                 "remove one, or add the '- ' or '---' that is missing between them",
                 key.start_mark,
             )
-        special = name in _TEXT_FIELDS or name.lower() in _FLAG_FIELDS
+        special = (name in _TEXT_FIELDS or name.lower() in _FLAG_FIELDS) and child.tag != f"{_TAG}null"
         own[name] = _value(child, field or (name if special else ""))
     return merged | own
 
@@ -162,7 +173,7 @@ def _key(node: yaml.Node) -> str:
     if not isinstance(node, yaml.ScalarNode):
         raise Unreadable("a key must be text; a value that begins with { or [ must be in quotes", node.start_mark)
     if _INVISIBLE.search(node.value):
-        raise Unreadable("it has a no-break space or another invisible character: type the line again", node.start_mark)
+        raise Unreadable(_RETYPE, node.start_mark)
     return str(node.value)
 
 

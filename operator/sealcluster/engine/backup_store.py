@@ -9,6 +9,7 @@ from sealcluster.api.etcd import AddressingStyle
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Backups, BackupTarget
+from sealcluster.core.user_text import plain
 from sealcluster.core.view import BackupView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.connections import SecretCache
@@ -46,8 +47,8 @@ class BackupStore:
             region=str(backup.region),
             bucket=str(backup.bucket),
             folder="/".join(part for part in (str(backup.prefix), desired.name, cluster_id) if part),
-            access_key=(await self._secrets.text("Secret", secret, "AWS_ACCESS_KEY_ID")).strip(),
-            secret_key=(await self._secrets.text("Secret", secret, "AWS_SECRET_ACCESS_KEY")).strip(),
+            access_key=plain(await self._secrets.text("Secret", secret, "AWS_ACCESS_KEY_ID")).strip(),
+            secret_key=plain(await self._secrets.text("Secret", secret, "AWS_SECRET_ACCESS_KEY")).strip(),
             recipients=tuple(map(str, backup.recipients)),
             ca=await self._secrets.text("Secret", str(ca.name), str(ca.key)) if ca is not None else "",
             virtual_host=backup.addressing_style is AddressingStyle.VIRTUAL_HOST,

@@ -642,6 +642,72 @@ spec:
       for: 10m
       labels:
         severity: critical
+  # Repeats the durations of renamed phases under their former names, for queries that still use those.
+  - name: sealcluster-former-phase-names
+    rules:
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="certificate-authorities"}
+      labels: {phase: authorities, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="certificate-authorities"}
+      labels: {phase: authorities, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="certificate-authorities"}
+      labels: {phase: authorities, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="application-images"}
+      labels: {phase: guests, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="application-images"}
+      labels: {phase: guests, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="application-images"}
+      labels: {phase: guests, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="hosts-file"}
+      labels: {phase: hosts-entries, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="hosts-file"}
+      labels: {phase: hosts-entries, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="hosts-file"}
+      labels: {phase: hosts-entries, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="join-control-plane"}
+      labels: {phase: join-masters, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="join-control-plane"}
+      labels: {phase: join-masters, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="join-control-plane"}
+      labels: {phase: join-masters, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="join-workers"}
+      labels: {phase: join-nodes, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="join-workers"}
+      labels: {phase: join-nodes, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="join-workers"}
+      labels: {phase: join-nodes, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="remove-hosts"}
+      labels: {phase: leave, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="remove-hosts"}
+      labels: {phase: leave, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="remove-hosts"}
+      labels: {phase: leave, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_bucket
+      expr: sealcluster_phase_duration_seconds_bucket{phase="drift-repair"}
+      labels: {phase: units, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_count
+      expr: sealcluster_phase_duration_seconds_count{phase="drift-repair"}
+      labels: {phase: units, deprecated: "true"}
+    - record: sealcluster_phase_duration_seconds_sum
+      expr: sealcluster_phase_duration_seconds_sum{phase="drift-repair"}
+      labels: {phase: units, deprecated: "true"}
 ---
 # Source: sealcluster/templates/monitors.yaml
 apiVersion: monitoring.coreos.com/v1

@@ -173,6 +173,13 @@ def test_a_password_has_one_line_and_its_spaces_are_pointed_out(tmp_path, capsys
         from_options(login)
 
 
+def test_an_empty_file_is_pointed_out(cli, capsys):
+    (cli.folder / "empty").touch()
+    from_options(LoginOptions(known_hosts=cli.folder / "empty"))
+    assert "is empty, so no host key is known" in capsys.readouterr().err
+    assert "empty is empty" in generated(cli, "--masters", "10.0.0.1", "--config-file", str(cli.folder / "empty"))[1]
+
+
 def trust(text, pinned=None):
     return Trust.of(HostKeyPolicy(known_hosts=text, pinned=pinned, trust_on_first_use=True), "m1", "10.0.0.11", 22)
 
@@ -303,6 +310,11 @@ def test_exec_loses_no_host_and_takes_none_for_the_command(cli, read):
     assert cli("exec", "--hosts", "m1", "--hosts", "w1", "--", "true").out.count("ran true") == 2
     refused = cli("exec", "--hosts", "m1,", "w1", "--", "true")
     assert (refused.code, refused.out) == (2, "")
+
+
+def test_apply_also_names_a_host_that_was_never_set_up(cli, read):
+    Records(cli.state, "demo").store_applied(read(MANIFEST + "  - {name: w1, address: 10.0.0.12, roles: [node]}").cluster)
+    assert "w1 (10.0.0.12) will be removed from demo; nothing was set up" in cli("apply", "-f", "-", stdin=MANIFEST).err
 
 
 @pytest.fixture

@@ -41,6 +41,10 @@ def test_data_stays_as_typed(typed):
     assert user_yaml.load(f"stringData:\n  a: {typed}\ndata:\n  {typed}: b\n") == [{"stringData": {"a": typed}, "data": {typed: "b"}}]
 
 
+def test_data_that_is_null_is_absent():
+    assert user_yaml.load("data: null\ncommand: ~\nextraArgs:") == [{"data": None, "command": None, "extraArgs": None}]
+
+
 def test_flags_stay_as_typed_wherever_a_conversion_would_change_them():
     (found,) = user_yaml.load("extraArgs: {a: 1.10, b: on, c: 0644, d: 2, e: false}\nExtraArgs: [{value: 1.20}]")
     assert found == {
@@ -75,6 +79,8 @@ def test_the_items_of_a_list_are_documents():
         ("1: a\n'1': b", "the key '1' is already"),
         ("a:\n\tb: s3cret", "line 2: .*not with tabs"),
         ("a:\n\u00a0\u00a0b: s3cret", "line 2: .*no-break space"),
+        ("a:\u00a0s3cret\nb: c", "line 1: .*no-break space"),
+        ("```yaml\na: s3cret\n```", "line 1: .*Markdown"),
         ("a: \u201cs3cret\u201d", "line 1: .*typographic quotes"),
         ("a: !s3cret", "line 1: a value that begins with ! must be in quotes"),
         ("a: *s3cret", "line 1: invalid YAML"),

@@ -54,6 +54,7 @@ def apply(
         return
     context = make_context(ctx, common)
     manifests = read_manifests(file)
-    state, _ = context.environment.run(context.records(manifests.cluster.name).management.load_state())
-    confirm_removals(manifests.cluster, state, yes=yes)
+    records = context.records(manifests.cluster.name)
+    state, _ = context.environment.run(records.management.load_state())
+    confirm_removals(manifests.cluster, records.applied_if_readable(), state, yes=yes)
     apply_request(context, "apply", Request(manifests.cluster, manifests.referenced, login, registries), wait, output.format)

@@ -43,7 +43,10 @@ def _read(paths: Sequence[Path], images: Sequence[Document], notes: list[str]) -
     documents: Document = {}
     configs: list[Document] = []
     for path in paths:
-        for number, document in enumerate(read_documents(path), 1):
+        found = read_documents(path)
+        if not found:
+            notes.append(f"{path} is empty")
+        for number, document in enumerate(found, 1):
             kind = str(document.get("kind")) if isinstance(document, dict) else ""
             if kind in KEYS_BY_KIND:
                 if documents.get(KEYS_BY_KIND[kind], document) != document:

@@ -37,6 +37,8 @@ def from_options(login: LoginOptions) -> dict[str, str]:
         data["ssh-privatekey"] = read_nonempty(login.key, "the private key")
     if login.known_hosts is not None:
         data[KNOWN_HOSTS] = read(login.known_hosts)
+        if not data[KNOWN_HOSTS].strip():  # as ssh-keyscan leaves it if no host answers
+            print_message(f"warning: {login.known_hosts} is empty, so no host key is known from it")
     return data
 
 

@@ -13,10 +13,13 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import HostView
 
 
-def confirm_removals(cluster: SealCluster, state: StateRecord | None, *, yes: bool) -> None:
+def confirm_removals(cluster: SealCluster, before: SealCluster | None, state: StateRecord | None, *, yes: bool) -> None:
     """Raises TerminalError if the user declines. Without a terminal it only names the hosts, so that scripts go on."""
     specs = {host.name: host for host in cluster.spec.hosts}
     inventory = state.inventory if state else {}
+    for host in before.spec.hosts if before else ():
+        if host.name not in specs and host.name not in inventory:
+            print_message(f"{host.name} ({host.address}) will be removed from {cluster.name}; nothing was set up on it")
     leaving = [entry for name, entry in inventory.items() if HostView(name, specs.get(name), entry).leaving]
     for entry in leaving:
         after = ", then joins again" if entry.name in specs else ""
