@@ -89,12 +89,16 @@ def test_secrets_and_config_maps_keep_their_values(read):
         (SECRET + "stringdata: {password: a}\n", "stringdata is not a field of a Secret"),
         (SECRET + "stringData: {password: [a]}\n", "stringData.password is no text"),
         (SECRET + "stringData: {a: b}\n" + SECRET + "stringData: {c: d}\n", "Secret login twice"),
-        ("---\nkind: Secret\n", "has no metadata.name"),
     ],
 )
 def test_a_secret_that_would_lose_a_value_is_refused(read, text, says):
     with pytest.raises(TerminalError, match=says):
         read(MANIFEST + text)
+
+
+def test_a_secret_without_a_name_is_pointed_out(read, capsys):
+    assert read(MANIFEST + "---\nkind: Secret\n").referenced == {}
+    assert "the Secret has no metadata.name" in capsys.readouterr().err
 
 
 def test_a_list_from_kubectl_is_read(read):

@@ -38,7 +38,10 @@ def read_manifests(path: Path) -> Manifests:
     for number, document in enumerate(text_files.read_documents(path), 1):
         kind = document.get("kind") if isinstance(document, dict) else None
         if kind in ("Secret", "ConfigMap"):
-            name = _name(document, f"document {number} in {source}")
+            name = _name(document)
+            if not name:
+                print_message(f"warning: document {number} in {source} is ignored: the {kind} has no metadata.name")
+                continue
             data = _data(document, f"{kind} {name} in {source}")
             if referenced.setdefault((kind, name), data) != data:
                 raise _invalid(f"reading {source}: it contains {kind} {name} twice", "merge the two, or rename one")
@@ -78,11 +81,11 @@ def usable(cluster: SealCluster) -> SealCluster:
     return cluster.model_copy(update={"metadata": metadata, "spec": cluster.spec.model_copy(update={"images": images})})
 
 
-def _name(document: Mapping[str, Any], source: str) -> str:
+def _name(document: Mapping[str, Any]) -> str:
     match document:
         case {"metadata": {"name": str() | int() as name}}:
             return str(name)
-    raise _invalid(f"reading {source}: the {document['kind']} has no metadata.name")
+    return ""
 
 
 def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:

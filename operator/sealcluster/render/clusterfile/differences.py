@@ -10,7 +10,7 @@ from sealcluster.render.clusterfile.kubeadm import Sections, Surroundings
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS, check_kube_proxy, check_kubelet
 from sealcluster.render.kubeadm.convert import read_documents
 from sealcluster.render.kubeadm.defaults import api_server_sans, cluster_defaults, registration_defaults
-from sealcluster.render.kubeadm.inputs import NEWEST_MINOR, OLDEST_MINOR, ClusterInputs, KubeadmDocuments
+from sealcluster.render.kubeadm.inputs import NEWEST_MINOR, OLDEST_MINOR, ClusterInputs, FieldError, KubeadmDocuments
 
 _SAN = re.compile(r"(\*\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?")
 _EMPTY_MEANS_NONE = ("taints", "enforceNodeAllocatable")
@@ -42,7 +42,10 @@ def reduce_documents(sections: Sections, around: Surroundings, vip: str) -> None
 
 
 def _take_sans(api_server: dict[str, Any], known: list[str], sections: Sections) -> None:
-    names = dict.fromkeys(str(name).lower() for name in api_server.pop("certSANs", []))
+    typed = api_server.pop("certSANs", [])
+    if not all(isinstance(name, str) for name in typed):
+        raise FieldError("Clusterfile.cluster.apiServer.certSANs", "has an entry of the wrong type: each must be text")
+    names = dict.fromkeys(name.lower() for name in typed)
     new = [name for name in names if name not in known]
     sans = [name for name in new if _SAN.fullmatch(name)]
     if sans:

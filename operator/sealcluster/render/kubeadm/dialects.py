@@ -52,7 +52,8 @@ def _renamed(document: Mapping[str, Any], schema: Mapping[str, Any], path: str) 
         if isinstance(expected, Mapping) and isinstance(value, Mapping):
             section = _renamed(value, expected, f"{path}{name}.")
             if section:
-                renamed[name] = {**renamed.get(name, {}), **section}
+                other = renamed.get(name)  # people add `networking` beside the generated `Networking`
+                renamed[name] = {**other, **section} if isinstance(other, dict) else section
         elif isinstance(value, list):
             renamed[name] = [_entry(entry, flag=expected == ARGS) for entry in value]
         else:
