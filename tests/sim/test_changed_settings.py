@@ -50,8 +50,8 @@ def test_settings_that_kubelet_refuses_stop_at_the_first_host_and_can_be_taken_b
     async def story(life):
         await life.settled()
         life.sim.wish(cluster("m1", "m2", "m3", "w1", kubeadm=kubelet(unknownSetting=1)))
-        report = await life.until(lambda r: any(p.reason == "KubeadmUpgradeFailed" for p in r.problems))
-        assert "unknownSetting" in next(p.message for p in report.problems if p.reason == "KubeadmUpgradeFailed")
+        report = await life.until(lambda r: any(p.reason == "SettingsFailed" for p in r.problems))
+        assert "unknownSetting" in next(p.message for p in report.problems if p.reason == "SettingsFailed")
         await asyncio.sleep(20 * MINUTE)
         assert applied(life, "unknownSetting") == {"m1"}
         assert life.last.conditions[C.AVAILABLE].status is ConditionStatus.TRUE

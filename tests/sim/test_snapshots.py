@@ -61,7 +61,7 @@ def test_a_restarted_operator_takes_none_at_once():
         await asyncio.sleep(60 * MINUTE)
         life.begin()
         await life.until(lambda r: r.ready)
-        await asyncio.sleep(8 * MINUTE)
+        await asyncio.sleep(3 * MINUTE)
         assert life.work() == {}
         await asyncio.sleep(6 * MINUTE)
         assert numbers(life) == [[2, 1]] * 3

@@ -278,6 +278,9 @@ class _CountedWorkload:
     async def encrypt_secrets(self) -> None:
         await self._effects.change("workload: encrypt Secrets", self._inner.encrypt_secrets)
 
+    async def kubeadm_version(self) -> str:
+        return await self._effects.read(self._inner.kubeadm_version)
+
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         return await self._effects.read(self._inner.serving_requests)
 

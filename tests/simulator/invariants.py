@@ -68,7 +68,8 @@ def check_versions(world: ModelWorld, cluster_id: str) -> None:
         world.violate(f"API servers of the minor versions {servers} side by side")
     for node, machine in machines:
         kubelet = version_numbers(kubelet_version(machine))
-        if servers and kubelet and not servers[-1] - MAX_KUBELET_SKEW <= kubelet[1] <= servers[-1 if node.control_plane else 0]:
+        control_plane = node.control_plane or bool(api_server_version(machine))  # a join labels the Node at its end
+        if servers and kubelet and not servers[-1] - MAX_KUBELET_SKEW <= kubelet[1] <= servers[-1 if control_plane else 0]:
             world.violate(f"{machine.name}: a kubelet of minor version {kubelet[1]} beside API servers of {servers}")
 
 

@@ -123,6 +123,9 @@ class Reason(StrEnum):
 
     # WorkersReady, EndpointReachable
     NODES_NOT_READY = "NodesNotReady"
+    SETTINGS_FAILED = "SettingsFailed"
+    TASK_FAILED = "TaskFailed"
+    REBOOT_FAILED = "RebootFailed"
     DRAIN_BLOCKED = "DrainBlocked"
     ENDPOINT_UNREACHABLE = "EndpointUnreachable"
 

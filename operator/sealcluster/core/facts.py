@@ -200,6 +200,8 @@ class HostFacts:
     """By file name of a static pod's manifest, its first container image."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
+    kubelet_certificate: str = ""
+    """PEM of the kubelet's client certificate; empty: it has none."""
     previous_versions: frozenset[str] = frozenset()
     """Kubernetes versions from which this control plane was upgraded, and whose static pods the host has kept."""
     certificates: Mapping[str, str] = field(default_factory=dict)
@@ -282,4 +284,7 @@ class ClusterFacts:
     """Only observed in clusters with hardened defaults."""
     drain_blockers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By Node, why pods could not be evicted now. Only observed for the first few Nodes that are to be drained."""
+    kubeadm_version: str = ""
+    """Kubernetes version in kubeadm's stored configuration, which a joining control-plane host gets. Only observed
+    while such a host waits for an upgrade of the others."""
     error: str = ""

@@ -3,6 +3,28 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from enum import Enum, auto
+
+
+class Stops(Enum):
+    """What an action interrupts. `rules.disruption` decides by this when it may start."""
+
+    NOTHING = auto()
+    """No pod and no part of the control plane. A kubelet may restart."""
+    PODS = auto()
+    """The workloads of its host, which are moved or given up."""
+    CONTROLLERS = auto()
+    """The controller manager and the scheduler of its host, for a moment."""
+    API_SERVER = auto()
+    """Also the API server."""
+    ETCD = auto()
+    """Also etcd, or anything else on its host, for a while."""
+    HOST = auto()
+    """Its host, for as long as a person likes."""
+    MEMBER = auto()
+    """The membership of a host in the cluster and in etcd, for good."""
+    CLUSTER = auto()
+    """The whole cluster, because a person asked for that."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -13,6 +35,7 @@ class ActionType:
     """Identity within the phase, such as ``join``."""
     title: str
     """Text for people. `{subject}` stands for the action's subject."""
+    stops: Stops = Stops.NOTHING
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +54,8 @@ class Action:
     """Host that must act first, where one is known."""
     subject: str = ""
     """The image, architecture or host that it is about, where that is not `host`."""
-    disruptive: bool = False
+    urgent: bool = False
+    """True if a certificate would expire without it, so that it does not wait for other hosts to recover."""
     drains: bool = False
     """True if it drains its host. What would block that is observed beforehand."""
     watch: tuple[str, ...] = ()
@@ -53,6 +77,11 @@ class Action:
     def title(self) -> str:
         """Text for people, such as ``join the control plane``."""
         return self.type.title.format(subject=self.subject)
+
+    @property
+    def disruptive(self) -> bool:
+        """True if it stops anything."""
+        return self.type.stops is not Stops.NOTHING
 
     @property
     def key(self) -> str:
@@ -93,6 +122,8 @@ class Problem:
     """True if housekeeping failed. The cluster and its hosts are as they should be."""
     excludes: bool = False
     """True if the host is left out until somebody changes it. Such hosts are observed often."""
+    missing_text: bool = False
+    """True if a text that the spec refers to cannot be read. Phases that need no texts go on."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -302,6 +302,10 @@ class Certs(Protocol):
         """Return when each of the found certificates is to be renewed (see `core.renewal`). Those that end with their CA are left out."""
         ...
 
+    def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
+        """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
+        ...
+
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
         """Return when the client certificate in an admin kubeconfig is to be renewed; None: never, or the text has none."""
         ...
@@ -334,6 +338,10 @@ class Workload(Protocol):
 
     async def facts(self) -> ClusterFacts:
         """Observe the cluster. Does not raise if the API is down; `reachable` is False then."""
+        ...
+
+    async def kubeadm_version(self) -> str:
+        """The Kubernetes version in kubeadm's stored configuration; empty if it names none."""
         ...
 
     async def ensure_token(self, token: str, ttl: float) -> None:

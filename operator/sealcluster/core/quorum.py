@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from sealcluster.core.facts import EtcdMember
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,16 +93,3 @@ def reason_not_to_remove(state: EtcdState, name: str) -> str:
     if healthy < need:
         return f"removing etcd member {name} would leave {healthy} healthy of {len(rest)} members, {need} are needed for quorum"
     return ""
-
-
-def reason_not_to_stop(view: ClusterView, host: HostView) -> str:
-    """What must recover before the host's etcd may stop for a while; empty if the others have a quorum without it, or if they never can.
-
-    Members whose API server is silent do not count, nor those that an action of ours may stop at this moment.
-    """
-    etcd = etcd_state(view)
-    if not host.is_control_plane or host.name not in etcd.healthy:
-        return ""
-    serving = etcd.healthy & view.cluster.ready_control_plane - {action.host for action in view.running.values() if action.disruptive}
-    down = [m.name or m.id for m in etcd.voters if m.name != host.name and m.name not in serving]
-    return f"etcd on {down[0]} to be healthy" if down and len(etcd.voters) - 1 - len(down) < etcd.quorum else ""

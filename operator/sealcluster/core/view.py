@@ -51,6 +51,10 @@ class HostView:
     missing_certificates: tuple[str, ...] = ()
     """Leaf certificates that a control-plane host needs and that are absent, foreign or lack a name."""
     soonest_expiry: float | None = None
+    kubelet_expiry: float | None = None
+    """When the client certificate of its kubelet expires."""
+    kubelet_of_former_authority: bool = False
+    """True if a certificate authority that was replaced has signed that certificate."""
     renewals: Mapping[str, float] = field(default_factory=dict)
     """When each of the host's leaf certificates is to be renewed."""
     clock: float | None = None

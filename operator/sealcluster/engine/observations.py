@@ -50,6 +50,8 @@ class Observation:
     credentials: str = ""
     missing_certificates: tuple[str, ...] = ()
     expiry: float | None = None
+    kubelet_expiry: float | None = None
+    kubelet_of_former_authority: bool = False
     renewals: Mapping[str, float] = field(default_factory=dict)
     manifests: Mapping[str, tuple[str | None, float, float]] = field(default_factory=dict)
     """By file name of a static pod: digest of its manifest (None: it is missing), and when this was first and last observed."""
@@ -175,6 +177,8 @@ def _host_view(observer: Observer, name: str, now: float) -> HostView:
         host_key=observation.host_key,
         missing_certificates=observation.missing_certificates,
         soonest_expiry=observation.expiry,
+        kubelet_expiry=observation.kubelet_expiry,
+        kubelet_of_former_authority=observation.kubelet_of_former_authority,
         clock=None if observation.clock is None else observation.clock + now - observation.observed_at,
         renewals=observation.renewals,
         failures=observation.failures,

@@ -187,6 +187,7 @@ class Observer:
     async def load_records(self) -> None:
         """Load the certificate authorities, the kubeconfig, and texts that the spec refers to."""
         problems: list[Problem] = []
+        texts = False
         try:
             before, self.pki = self.pki, await self.ports.management.load_pki()
             if before != self.pki:  # no plan may see new authorities beside what hosts lacked under the former ones
@@ -195,6 +196,7 @@ class Observer:
             self.kubeconfig_renewal = (
                 self.ports.certs.kubeconfig_renewal(self.pki, self.kubeconfig) if self.pki and self.kubeconfig else None
             )
+            texts = True
             for place in self._texts():
                 self.config_texts[place] = await self.ports.management.text(*place)
         except TransientError as error:
@@ -205,7 +207,7 @@ class Observer:
             )
             return
         except TerminalError as error:
-            problems.append(Problem(error.reason, error.message, remedy=error.remedy, cluster=True))
+            problems.append(Problem(error.reason, error.message, remedy=error.remedy, cluster=True, missing_text=texts))
         self.problems = tuple(problems)
 
     def _texts(self) -> tuple[tuple[str, str, str], ...]:
@@ -337,7 +339,19 @@ class Observer:
         for name, observation in self.observations.items():
             self._check_certificates(name, observation)
 
+    def _check_kubelet(self, observation: Observation) -> None:
+        pem = observation.facts.kubelet_certificate if observation.facts is not None else ""
+        observation.kubelet_expiry, observation.kubelet_of_former_authority = None, False
+        if not pem or self.pki is None:
+            return
+        try:
+            observation.kubelet_expiry = self.ports.certs.expiry(pem)
+            observation.kubelet_of_former_authority = self.ports.certs.is_of_former_authority(self.pki, pem)
+        except TerminalError as error:  # the file is the kubelet's own, and its Node shows whether it can use it
+            log.debug("reading the certificate of a kubelet: %s", error)
+
     def _check_certificates(self, name: str, observation: Observation) -> None:
+        self._check_kubelet(observation)
         spec = self.host_spec(name)
         if spec is None or not spec.is_control_plane or observation.facts is None:
             observation.missing_certificates, observation.expiry, observation.renewals = (), None, {}
@@ -381,6 +395,17 @@ class Observer:
             log.warning("listing the certificate requests of kubelets: %s", error)
             return self.cluster.serving_requests
 
+    def _joins_during_upgrade(self) -> bool:
+        view = self._control_plane_view()
+        return not all(map(view.joined, view.control_plane)) and bool(view.updates.outdated_control_plane)
+
+    async def _kubeadm_version(self) -> str:
+        try:
+            return await self.workload().kubeadm_version()
+        except SealError as error:  # the next observation tries again
+            log.warning("reading kubeadm's configuration: %s", error)
+            return ""
+
     async def _drain_blockers(self) -> dict[str, tuple[str, ...]]:
         """What would block the planned drains, anew every few minutes: it takes a request for each pod."""
         names, known, rules = self.to_drain[:FORECASTS], self.cluster.drain_blockers, self.desired.spec.rollout.drain
@@ -408,6 +433,8 @@ class Observer:
         facts = await self.workload().facts() if exists else ClusterFacts()
         if facts.reachable and self.state.hardened and self._requests_due(facts):
             facts = replace(facts, serving_requests=await self._serving_requests())
+        if facts.reachable and self._joins_during_upgrade():
+            facts = replace(facts, kubeadm_version=await self._kubeadm_version())
         if facts.reachable and self.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers())
         if number > self._finished:  # one that began earlier may end later

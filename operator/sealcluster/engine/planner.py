@@ -11,6 +11,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
+from sealcluster.rules.disruption import admit
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -33,7 +34,17 @@ class Planner:
         if view.state.restore.running and not view.deleting:
             phases = {name: phase for name, phase in phases.items() if phase.during_restore}
         plans, self._logged = all_plans(phases, view, self._logged)
-        return plans if view.deleting else leave_alone(view, phases, plans)
+        if view.deleting:
+            return plans
+        if not view.state.restore.running:  # a restore needs every control-plane host
+            plans = leave_alone(view, phases, plans)
+        return admit(view, plans, lambda name: self.may_act(view, name))
+
+    def may_act(self, view: ClusterView, name: str) -> bool:
+        """False while the observation itself has a problem that the phase cannot do without."""
+        phase = self.phases[name]
+        problems = [p for p in view.problems if p.cluster and p.terminal]
+        return not any(phase.needs_texts if p.missing_text else phase.needs_records for p in problems)
 
     def is_teardown(self, name: str) -> bool:
         """True for a phase that runs only while the cluster is being deleted."""

@@ -62,7 +62,7 @@ class Scheduler:
 
     def start(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> None:
         """Start every action that can run now."""
-        if self._observer.desired.spec.paused or any(p.cluster and p.terminal for p in view.problems):
+        if self._observer.desired.spec.paused:
             return
         self.blocked.clear()
         planned = [a for p in plans.values() for a in p.actions]
@@ -70,7 +70,10 @@ class Scheduler:
         by_host: dict[str, list[Action]] = {}
         for action in self.running.values():
             by_host.setdefault(action.host, []).append(action)
+        acting = {name for name in plans if self._planner.may_act(view, name)}
         for action in planned:
+            if action.phase not in acting:
+                continue
             if action.waiting_for or action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
                 continue
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):

@@ -114,6 +114,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         pod_images=host_records.pod_images(lines("pod-images")),
         static_pods=host_records.static_pods(lines("static-pods")),
         kubelet_server=word("kubelet-server"),
+        kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),
         certificates=_certificates(raw),
         etcd=parse_etcd(texts.get("etcd-status", ""), texts.get("etcd-members", "")) if query.etcd else None,

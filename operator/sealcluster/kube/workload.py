@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import logging
+import re
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -22,7 +23,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch
-from sealcluster.kube.resources import CERTIFICATE_REQUESTS, DEPLOYMENTS, NODES, SECRETS
+from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CONFIGMAPS, DEPLOYMENTS, NODES, SECRETS
 from sealcluster.kube.serving_requests import SIGNER, decision, undecided
 from sealcluster.kube.transport import Transport
 
@@ -70,6 +71,13 @@ class KubeWorkload:
         except SealError as error:  # the API refuses: right after `kubeadm init` its roles do not exist yet
             log.warning("observing the cluster: %s", error)
         return ClusterFacts()
+
+    async def kubeadm_version(self) -> str:
+        """`kubernetesVersion` in the ConfigMap kubeadm-config; empty if it names none."""
+        found = await self._call(lambda client: client.find(CONFIGMAPS, "kubeadm-config", "kube-system"))
+        document = ((found or {}).get("data") or {}).get("ClusterConfiguration", "")
+        version = re.search(r"^kubernetesVersion: *[\"']?(v[\w.+-]+)", document, re.MULTILINE)
+        return version[1] if version else ""
 
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Make the bootstrap token valid for at least `ttl` seconds. A new or renewed token is valid for twice as long."""

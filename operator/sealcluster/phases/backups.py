@@ -30,6 +30,7 @@ class StoreBackups(Phase):
 
     name = "backups"
     title = "storing backups"
+    needs_texts = False
 
     def __init__(self, *, at_once: bool = False) -> None:
         """`at_once`: for a command that waits for the backup."""

@@ -123,6 +123,10 @@ class Phase(ABC):
     """False if a running action must end by itself even though its host is about to be cleaned."""
     during_restore: ClassVar[bool] = False
     """True if it plans while etcd is being restored. All others wait for the end."""
+    needs_texts: ClassVar[bool] = True
+    """False if it acts while a Secret or ConfigMap with a text of the spec is missing."""
+    needs_records: ClassVar[bool] = True
+    """False if it acts while the cluster's keys are missing, or its records do not match the hosts."""
     acts_in_maintenance: ClassVar[bool] = False
     """True if its actions also run on hosts that are set aside for maintenance."""
     acts_on_leaving_hosts: ClassVar[bool] = False

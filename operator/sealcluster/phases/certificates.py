@@ -10,39 +10,46 @@ from sealcluster.core import paths
 from sealcluster.core.authorities import in_use, rotating
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
+from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import JournalEntry
 from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, RestartPods
-from sealcluster.core.plan import Action, ActionType, PhasePlan
-from sealcluster.core.ports import PKI
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
 from sealcluster.core.view import CLAIMED, INITIALIZED, JOINED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.certificates import (
+    API_SERVER_JOB,
     CONTROLLERS_JOB,
     RESTART_JOB,
     RESTART_TIMEOUT,
     authority_files,
-    busy_control_plane,
     certificates_ready,
     distrustful,
+    expires_soon,
+    kubelet_expired,
     parse_requests,
     request_config,
     restart_digest,
 )
+from sealcluster.rules.disruption import backing_off, is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.kubeadm_inputs import certificate_policy, node_identity
 
 ISSUE = ActionType("issue", "issue certificates")
 RENEW = ActionType("renew", "renew certificates")
-RESTART = ActionType("restart", "restart the controller manager and the scheduler")
-RESTART_API = ActionType("restart-api-server", "restart the API server")
+RESTART = ActionType("restart", "restart the controller manager and the scheduler", Stops.CONTROLLERS)
+RESTART_ALL = ActionType("restart", "restart the controller manager, the scheduler and the API server", Stops.API_SERVER)
+"""While the certificate authorities are replaced. An API server looks for a new client certificate every few minutes
+only, but kubelets soon accept no other."""
+RESTART_API = ActionType("restart-api-server", "restart the API server", Stops.API_SERVER)
 REQUESTS_JOB, INSTALL_JOB = "certificate-requests", "certificates"
 API_SERVER = "kube-apiserver"
 CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
 CONTROLLER_CERTIFICATES = frozenset({"controller-manager.conf", "scheduler.conf"})
-API_SERVER_JOB = "restart-api-server"
 API_SERVER_LIFE = 365 * 86400.0
 """Seconds for which an API server can work. At its start it makes a certificate for its connections to itself, in memory, and never renews it."""
+RESTART_PATIENCE = 300.0
+"""Seconds after a renewal for which the restart waits for other hosts. The old certificates may be about to expire."""
 MONTH = 30 * 86400.0
 
 
@@ -67,6 +74,8 @@ class Certificates(Phase):
     title = "issuing certificates"
     milestone = True
     changes_nodes = True
+    during_restore = True
+    needs_texts = False
     parallel_jobs = frozenset({REQUESTS_JOB, INSTALL_JOB, CONTROLLERS_JOB, RESTART_JOB, API_SERVER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -81,7 +90,8 @@ class Certificates(Phase):
             if view.pki is not None and view.initialized and view.joined(host):
                 found = () if host.name in changing else self._renewal(view, host)
             else:
-                found = () if certificates_ready(view, host) else self._issue(view, host)
+                ready = view.state.restore.running or certificates_ready(view, host)
+                found = () if ready else self._issue(view, host)
             actions += found
             done += not found
         return PhasePlan(self._in_turn(view, actions), done=done, total=len(view.control_plane))
@@ -90,52 +100,72 @@ class Certificates(Phase):
         waiting_for = ""
         if view.pki is None:
             waiting_for = "the certificate authorities"
-        elif not rootfs_ready(view, host):
+        elif not _has_rootfs(view, host):
             waiting_for = "the root file system"
         return (Action(self.name, ISSUE, host.name, _missing(host.missing_certificates), waiting_for, parallel=self.name),)
 
     def _renewal(self, view: ClusterView, host: HostView) -> tuple[Action, ...]:
-        """What is left to do on a host of the running cluster: new certificates, then the restart of what does not load them by itself."""
-        alone = len(view.joined_control_plane) == 1
-        waiting_for = ""
-        if names := outdated(view, host):
-            kind, missing = RENEW, host.missing_certificates
-            why = _missing(missing) if missing else f"two thirds of their life have passed: {_some(names)}"
-            # An update may wait for months. Until then the host has its old files.
-            usable = host.name in view.updates.outdated or rootfs_ready(view, host)
-            waiting_for = wrong_clock(view) or ("" if usable else "the root file system")
+        """What is left to do on a host of the running cluster: new certificates, then the restart of what does not
+        load them by itself. A restore of etcd starts the control plane anyway."""
+        if outdated(view, host):
+            action = self._renew(view, host)
+        elif view.state.restore.running:
+            return ()
         elif restart_digest(host):
-            kind, why = RESTART, "they still use their old certificates"
-            why += "; there is no other control-plane host, so nothing is scheduled for some seconds" if alone else ""
+            action = self._restart_controllers(view, host)
         elif api_server_due(view, host):
-            kind, why = RESTART_API, "the certificate in its memory expires after a year"
-            why += "; there is no other one, so the API does not answer for some seconds" if alone else ""
+            action = self._restart_api_server(view, host)
         else:
             return ()
-        repairs = bool(host.missing_certificates) or kind is RESTART_API
-        waiting_for = waiting_for or busy_control_plane(view, host, repairs=repairs)
-        watch = tuple(h.name for h in view.joined_control_plane)
-        return (Action(self.name, kind, host.name, why, waiting_for, watch=watch, parallel=self.name),)
+        return (replace(action, watch=tuple(h.name for h in view.joined_control_plane), parallel=self.name),)
+
+    def _renew(self, view: ClusterView, host: HostView) -> Action:
+        """It stops nothing, but waits like the restart that follows it, until the certificates are about to expire."""
+        missing = host.missing_certificates
+        why = _missing(missing) if missing else f"two thirds of their life have passed: {_some(outdated(view, host))}"
+        waiting_for = wrong_clock(view)
+        if not waiting_for and not expires_soon(view, host):
+            waiting_for = _reason_not_to_renew(view, host)
+        return Action(self.name, RENEW, host.name, why, waiting_for)
+
+    def _restart_controllers(self, view: ClusterView, host: HostView) -> Action:
+        assert view.pki is not None and host.facts is not None
+        kind = RESTART_ALL if rotating(view.pki) else RESTART
+        why = "they still use their old certificates"
+        if len(view.joined_control_plane) == 1:
+            why += "; there is no other control-plane host, so nothing is scheduled for some seconds"
+        urgent = abs(view.clock_of(host) - host.facts.journal[CONTROLLERS_JOB].time) >= RESTART_PATIENCE
+        waiting_for = reason_not_to_disrupt(view, host, kind.stops, urgent=urgent)
+        return Action(self.name, kind, host.name, why, waiting_for, urgent=urgent)
+
+    def _restart_api_server(self, view: ClusterView, host: HostView) -> Action:
+        why = "the certificate in its memory expires after a year"
+        if len(view.joined_control_plane) == 1:
+            why += "; there is no other one, so the API does not answer for some seconds"
+        urgent = api_server_due(view, host, (1 + SHARE) / 2)
+        waiting_for = reason_not_to_disrupt(view, host, RESTART_API.stops, urgent=urgent)
+        return Action(self.name, RESTART_API, host.name, why, waiting_for, urgent=urgent)
 
     def _in_turn(self, view: ClusterView, actions: list[Action]) -> tuple[Action, ...]:
         """Let only one host of the running cluster begin, and finish what was begun first."""
         running = {a.host for a in view.running.values() if a.phase == self.name and a.type is not ISSUE}
-        ready = [a for a in actions if a.type is not ISSUE and not a.waiting_for and not _backing_off(view, a)]
-        ready.sort(key=lambda a: (a.host not in running, a.type is RENEW))
+        ready = [a for a in actions if a.type is not ISSUE and not a.waiting_for and _can_take_a_turn(view, a)]
+        ready.sort(key=lambda a: (a.host not in running, is_stopping(view, view.hosts[a.host]), a.type is RENEW))
         first = next(iter(running), ready[0].host if ready else "")
-        return tuple(replace(a, waiting_for=f"the certificates of {first}") if a in ready and a.host != first else a for a in actions)
+        waiting = [a for a in ready if a.host != first]
+        return tuple(replace(a, waiting_for=f"the certificates of {first}") if a in waiting else a for a in actions)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Request, sign and install, or restart."""
         host = view.hosts[action.host]
         pki = view.pki
         assert pki is not None
-        if action.type in (RESTART, RESTART_API):
-            await context.executor.run(host.name, _restart_job(host, action.type, pki), reason="CertificateFailed")
+        if action.type in (RESTART, RESTART_ALL, RESTART_API):
+            await context.executor.run(host.name, _restart_job(host, action.type), reason=Reason.CERTIFICATE_FAILED)
             return
         config = request_config(view, host)
         job = Job(REQUESTS_JOB, digest(config), GenerateCSRs(paths.rootfs(view.name), config, authority_files(pki)), timeout=120)
-        requests = parse_requests((await context.executor.run(host.name, job, reason="CertificateFailed")).output)
+        requests = parse_requests((await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)).output)
         if action.type is RENEW:
             names = outdated(view, host)
             requests = {name: request for name, request in requests.items() if name in names or "all" in names}
@@ -143,7 +173,7 @@ class Certificates(Phase):
         identity = digest(*(part for item in sorted(signed.items()) for part in item))
         step = CONTROLLERS_JOB if action.type is RENEW and CONTROLLER_CERTIFICATES & signed.keys() else INSTALL_JOB
         await context.executor.run(
-            host.name, Job(step, identity, InstallCertificates(signed, in_use(pki.ca)[0]), timeout=60), reason="CertificateFailed"
+            host.name, Job(step, identity, InstallCertificates(signed, in_use(pki.ca)[0]), timeout=60), reason=Reason.CERTIFICATE_FAILED
         )
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
@@ -159,6 +189,8 @@ class Certificates(Phase):
         value = ConditionValue.true()
         if soonest < now:
             value = ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"a certificate on {host} has expired{why}")
+        elif kubelet := next((h.name for h in view.desired if kubelet_expired(view, h) and not h.maintenance), ""):
+            value = ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"the kubelet's certificate on {kubelet} has expired")
         elif soonest < now + MONTH and late:
             days = (soonest - now) / 86400
             value = ConditionValue.true(Reason.CERTIFICATE_EXPIRING, f"a certificate on {host} expires in {days:.0f} days{why}")
@@ -172,10 +204,33 @@ def outdated(view: ClusterView, host: HostView) -> tuple[str, ...]:
     return tuple(dict.fromkeys((*host.missing_certificates, *due)))
 
 
-def _restart_job(host: HostView, kind: ActionType, pki: PKI) -> Job:
-    if kind is RESTART:
-        # An API server looks for a new client certificate every few minutes only, but kubelets soon accept no other.
-        containers = (API_SERVER, *CONTROLLERS) if rotating(pki) else CONTROLLERS
+def _reason_not_to_renew(view: ClusterView, host: HostView) -> str:
+    """What a renewal waits for while there is time."""
+    # The images may add names to the certificates, and an update replaces the kubeadm that makes the requests.
+    settled = bool(view.desired_images(host)) and host.name not in view.updates.updating
+    if not settled and not _has_rootfs(view, host):
+        return "the root file system"
+    if not host.missing_certificates and host.name not in view.cluster.ready_control_plane:
+        return "its API server"
+    return reason_not_to_disrupt(view, host, RESTART.stops)
+
+
+def _has_rootfs(view: ClusterView, host: HostView) -> bool:
+    try:
+        return rootfs_ready(view, host)
+    except TerminalError:  # Its own phase reports a template that fails. That must not end the renewals of other hosts.
+        return False
+
+
+def _can_take_a_turn(view: ClusterView, action: Action) -> bool:
+    """False if the action will not start: its host is set aside, or it waits for its retry."""
+    set_aside = view.hosts[action.host].maintenance and not view.state.restore.running
+    return not set_aside and not backing_off(view, action)
+
+
+def _restart_job(host: HostView, kind: ActionType) -> Job:
+    if kind is not RESTART_API:
+        containers = (API_SERVER, *CONTROLLERS) if kind is RESTART_ALL else CONTROLLERS
         return Job(RESTART_JOB, restart_digest(host), RestartPods(containers), timeout=RESTART_TIMEOUT)
     last = api_server_start(host)
     assert last is not None
@@ -190,16 +245,10 @@ def api_server_start(host: HostView) -> JournalEntry | None:
     return found[-1] if found else None
 
 
-def api_server_due(view: ClusterView, host: HostView) -> bool:
-    """True if two thirds of a year have passed since the start of the host's API server, by the host's own clock, which the journal has its times
+def api_server_due(view: ClusterView, host: HostView, share: float = SHARE) -> bool:
+    """True if this share of a year have passed since the start of the host's API server, by the host's own clock, which the journal has its times
     from. A time as far in the future was written by a wrong clock and tells nothing."""
     last = api_server_start(host)
     if last is None or host.facts is None:
         return False
-    return abs(view.clock_of(host) - last.time) >= SHARE * API_SERVER_LIFE
-
-
-def _backing_off(view: ClusterView, action: Action) -> bool:
-    """True while the action failed and waits for its retry. Another host may then go first."""
-    failed = view.failures.get(action.key)
-    return failed is not None and view.monotonic < failed.retry_at
+    return abs(view.clock_of(host) - last.time) >= share * API_SERVER_LIFE

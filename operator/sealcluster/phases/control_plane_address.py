@@ -36,7 +36,7 @@ class ControlPlaneAddress(Phase):
             installed = [h for h in hosts if h.facts is not None and any(path in h.facts.files for path in ADDRESS_FILES)]
             return PhasePlan(tuple(Action(self.name, REMOVE, h.name, "spec.endpoint.address was removed") for h in installed))
         missing = [h for h in hosts if not _runs(view, h)]
-        first = min(missing, key=lambda h: self.key(h.name, INSTALL) in view.failures, default=None)
+        first = min(missing, key=lambda h: (h.maintenance, self.key(h.name, INSTALL) in view.failures), default=None)
         actions = []
         for host in missing:
             waiting_for = "" if certificates_ready(view, host) else "its certificates"

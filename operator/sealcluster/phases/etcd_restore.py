@@ -19,7 +19,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import EtcdMember, Job, Op, RestoreSnapshot, StartEtcdMember, StopControlPlane
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import RestoreRecord
 from sealcluster.core.updates import RETURNED
@@ -31,13 +31,13 @@ from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, acknowledge, ack
 from sealcluster.rules.kubernetes_versions import reason_not_to_return
 from sealcluster.rules.names import PULL_IMAGES, running_job
 
-BEGIN = ActionType("begin", "begin to restore etcd")
-STOP = ActionType("stop", "stop the control plane")
-RESTORE = ActionType("restore", "restore the snapshot")
-ADD = ActionType("add", "add {subject} to the restored etcd")
-START = ActionType("start", "start etcd as a new member")
-PROMOTE = ActionType("promote", "make {subject} a voting member of etcd")
-END = ActionType("end", "end the restore")
+BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
+STOP = ActionType("stop", "stop the control plane", Stops.CLUSTER)
+RESTORE = ActionType("restore", "restore the snapshot", Stops.CLUSTER)
+ADD = ActionType("add", "add {subject} to the restored etcd", Stops.CLUSTER)
+START = ActionType("start", "start etcd as a new member", Stops.CLUSTER)
+PROMOTE = ActionType("promote", "make {subject} a voting member of etcd", Stops.CLUSTER)
+END = ActionType("end", "end the restore", Stops.CLUSTER)
 
 LOST_AFTER = 300.0
 """Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
@@ -75,7 +75,7 @@ class EtcdRestore(Phase):
         waiting_for = _newer_kubelet(view) if _earlier_version(view, request) else ""
         if not (running or view.images or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())):
             waiting_for = "the cluster images"  # they tell whether the control plane returns to an earlier version
-        return PhasePlan((Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=waiting_for, disruptive=True),), total=1)
+        return PhasePlan((Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=waiting_for),), total=1)
 
     def _next(self, view: ClusterView) -> PhasePlan:
         request = view.state.restore.request
@@ -113,7 +113,7 @@ class EtcdRestore(Phase):
         self, kind: ActionType, host: str, why: str, waiting_for: str, hosts: Iterable[HostView], job: str = "", subject: str = ""
     ) -> Action:
         watch = tuple(h.name for h in hosts)
-        return Action(self.name, kind, host, why, waiting_for, subject=subject, disruptive=True, watch=watch, job=job)
+        return Action(self.name, kind, host, why, waiting_for, subject=subject, watch=watch, job=job)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """One step."""

@@ -37,6 +37,8 @@ class EtcdSnapshots(Phase):
 
     name = ETCD_SNAPSHOTS
     title = "taking snapshots of etcd"
+    needs_texts = False
+    needs_records = False
     parallel_jobs = SNAPSHOT_JOBS
 
     def plan(self, view: ClusterView) -> PhasePlan:

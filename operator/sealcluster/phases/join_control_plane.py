@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
 from sealcluster.core.view import CLAIMED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
@@ -22,7 +22,7 @@ from sealcluster.rules.preflight import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
 JOIN = ActionType("join", "join the control plane")
-DROP = ActionType("drop", "remove the stale etcd member of {subject}")
+DROP = ActionType("drop", "remove the stale etcd member of {subject}", Stops.MEMBER)
 
 
 class JoinControlPlane(Phase):

@@ -17,6 +17,7 @@ class Kubeconfig(Phase):
 
     name = "kubeconfig"
     title = "publishing the kubeconfig"
+    needs_texts = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """One action if there is none, if its API server no longer answers, or if two thirds of its certificate's life have passed."""

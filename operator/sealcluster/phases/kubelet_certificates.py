@@ -1,31 +1,53 @@
 """Approve the serving certificates of kubelets, so that API servers and clients such as `kubectl logs` can verify whom they talk to.
 
 Kubernetes leaves this decision to others, because a node could ask for the name of another machine. We know each host's name and address.
+
+Kubelets renew their client certificates themselves, but only while these are valid. This phase replaces those that
+have expired, for example on a host that was switched off.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from sealcluster.core.authorities import certificates, in_use, rotating
+from sealcluster.core.digest import digest
 from sealcluster.core.facts import ServingRequest
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.renewal import wrong_clock
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.kubelet_certificates import renew_kubelet
+from sealcluster.rules.certificates import KUBELET_TRUST_JOB, kubelet_expired, kubelet_fell_back, successor_digest
 
 APPROVE = ActionType("approve", "approve the kubelet's serving certificate")
+REPLACE = ActionType("replace", "replace the kubelet's certificates")
 
+REPLACE_JOB = "kubelet-expired-certificates"
 ASKS_AGAIN = 60
 """Seconds within which a kubelet asks again after a denial."""
 
 
 class KubeletCertificates(Phase):
-    """Only in clusters with hardened defaults. In others, somebody else may approve such requests."""
+    """A kubelet without a valid certificate does not even start static pods, so a restore of etcd needs this too."""
 
     name = "kubelet-certificates"
     title = "approving kubelet certificates"
     changes_nodes = True
+    during_restore = True
+    needs_texts = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Hosts whose kubelet waits for a certificate. Requests for names or addresses of other machines are left to a person."""
-        if not view.state.hardened:
+        """Replacements and approvals. A kubelet that restarts stops no pod, so hosts do not take turns."""
+        reasons = ((host.name, _why_replace(view, host)) for host in view.desired if view.pki is not None)
+        replacements = (Action(self.name, REPLACE, name, why, wrong_clock(view)) for name, why in reasons if why)
+        plan = self._approvals(view)
+        return replace(plan, actions=(*replacements, *plan.actions))
+
+    def _approvals(self, view: ClusterView) -> PhasePlan:
+        """Hosts whose kubelet waits for a certificate. Requests for names or addresses of other machines are left to a
+        person. In clusters without hardened defaults, somebody else may approve such requests."""
+        if not view.state.hardened or view.state.restore.running:
             return PhasePlan()
         hosts = {h.name: h for h in view.desired if h.entry is not None}
         actions, problems = {}, {}
@@ -52,11 +74,21 @@ class KubeletCertificates(Phase):
         )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Replace or approve."""
+        host = view.hosts[action.host]
+        if action.type is REPLACE:
+            identity = digest(REPLACE_JOB, str(host.kubelet_expiry))
+            await renew_kubelet(context, view, host, step=REPLACE_JOB, identity=identity, ca=_trusted(view, host))
+        else:
+            await self._approve(context, view, host)
+
+    @staticmethod
+    async def _approve(context: Context, view: ClusterView, host: HostView) -> None:
         """Approve every good request of the host. A kubelet that restarted has several, and uses only the newest.
 
         Deny an outdated one, because its kubelet waits 15 minutes for an answer before it asks again.
         """
-        host, workload = view.hosts[action.host], context.executor.workload
+        workload = context.executor.workload
         requests = view.cluster.serving_requests
         for _ in range(ASKS_AGAIN):
             clear = [r for r in requests if r.node == host.name and (_own(host, r) or _outdated(view, host, r))]
@@ -66,6 +98,25 @@ class KubeletCertificates(Phase):
                 return
             await context.clock.sleep(1)
             requests = await workload.serving_requests()
+
+
+def _why_replace(view: ClusterView, host: HostView) -> str:
+    """Why the kubelet needs certificates from us; empty if it does not."""
+    if kubelet_expired(view, host):
+        return "they have expired"
+    if kubelet_fell_back(view, host):
+        return "the former certificate authority signed them"
+    begun = host.facts is not None and REPLACE_JOB in host.facts.journal and view.joined(host)
+    return "their installation was interrupted" if begun and not host.done(REPLACE_JOB) else ""
+
+
+def _trusted(view: ClusterView, host: HostView) -> str:
+    """The CA that the kubelet trusts now. During a rotation, one kubelet after another changes to the new one."""
+    pki = view.pki
+    assert pki is not None
+    if rotating(pki) and host.done(KUBELET_TRUST_JOB, successor_digest(pki)):
+        return certificates(pki.ca)[1]
+    return in_use(pki.ca)[0]
 
 
 def _own(host: HostView, request: ServingRequest) -> bool:

@@ -7,16 +7,15 @@ what they have missed, and uncordons them.
 from __future__ import annotations
 
 from sealcluster.api.status import HostState
-from sealcluster.core.plan import Action, ActionType, PhasePlan
-from sealcluster.core.quorum import etcd_state
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
-from sealcluster.rules.drain import away, no_place, set_aside
+from sealcluster.rules.disruption import away, no_place, reason_not_to_disrupt, set_aside
 from sealcluster.rules.names import API_SERVER
 
-DRAIN = ActionType("drain", "drain for maintenance")
+DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
 
 
 class Maintenance(Phase):
@@ -35,12 +34,10 @@ class Maintenance(Phase):
         busy = away(view)
         actions = []
         for host in left:
-            waiting_for = _not_now(view, host) or no_place(view, host, busy)
+            waiting_for = _waiting_for(view, host) or no_place(view, host, busy)
             if not waiting_for:
                 busy[host.name] = None
-            actions.append(
-                Action(self.name, DRAIN, host.name, "it is set aside for maintenance", waiting_for, disruptive=True, drains=True)
-            )
+            actions.append(Action(self.name, DRAIN, host.name, "it is set aside for maintenance", waiting_for, drains=True))
         return PhasePlan(tuple(actions), done=len(aside) - len(left), total=len(aside))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -57,15 +54,7 @@ def _drained(view: ClusterView, host: HostView) -> bool:
     return host.entry is not None and host.entry.drained == MAINTENANCE and (node is None or node.unschedulable)
 
 
-def _not_now(view: ClusterView, host: HostView) -> str:
-    """What the drain waits for. A person may stop the host afterwards, so etcd must have its quorum without it."""
+def _waiting_for(view: ClusterView, host: HostView) -> str:
     if view.leader is None or not view.cluster.reachable:
         return API_SERVER
-    if not host.is_control_plane:
-        return ""
-    etcd = etcd_state(view)
-    left = [m for m in etcd.voters if m.name in etcd.healthy and m.name in view.hosts and not view.hosts[m.name].maintenance]
-    if len(left) < etcd.quorum:
-        return f"more healthy etcd members: {len(left)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed"
-    updating = view.updates.updating_control_plane
-    return f"{updating} to be updated" if updating else ""
+    return reason_not_to_disrupt(view, host, DRAIN.stops)

@@ -16,6 +16,7 @@ class PullImages(Phase):
     name = PULL_IMAGES
     title = "pulling images"
     local = True
+    needs_texts = False
     milestone = True
 
     def plan(self, view: ClusterView) -> PhasePlan:

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import INITIALIZED, ClusterView, HostView
@@ -21,7 +21,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
-from sealcluster.rules.drain import away, cordoned, max_unavailable, no_place, set_aside
+from sealcluster.rules.disruption import away, cordoned, max_unavailable, no_place, set_aside
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
     CLEAN_JOB,
@@ -39,13 +39,13 @@ from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.names import API_SERVER, JOIN_CONTROL_PLANE, running_job
 from sealcluster.rules.removal_guards import Guard, no_longer_used, replacement_joined
 
-BEGIN = ActionType("begin", "begin the removal")
-REJOIN = ActionType("rejoin", "leave the cluster and join it again")
-CORDON = ActionType("cordon", "cordon")
-DRAIN = ActionType("drain", "drain")
-CLEAN = ActionType("clean", "clean the host")
-DELETE_NODE = ActionType("delete-node", "delete its Node")
-RELEASE = ActionType("release", "release the host")
+BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
+REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS)
+CORDON = ActionType("cordon", "cordon", Stops.PODS)
+DRAIN = ActionType("drain", "drain", Stops.PODS)
+CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
+DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
+RELEASE = ActionType("release", "release the host", Stops.PODS)
 
 NODE_MISSING, NODE_MISSING_FOR = 3, 180.0
 """Observations, and seconds, without its Node after which a host leaves and joins again. A kubelet that is just starting registers it earlier."""
@@ -106,7 +106,6 @@ class RemoveHosts(Phase):
                     waiting_for,
                     step.waiting_on,
                     subject=host.name if step.kind is REMOVE_MEMBER else "",
-                    disruptive=True,
                     watch=(host.name,),
                     job=CLEAN_JOB if step.kind is CLEAN else "",
                 )
@@ -142,7 +141,7 @@ class RemoveHosts(Phase):
             busy, limit = (control_plane, 1) if host.is_control_plane else (workers, max(1, max_unavailable(view)))
             waiting_for = self._blind(view, host) or (f"{busy[0]} to join" if len(busy) >= limit else "")
             busy.append(host.name)
-            actions.append(Action(self.name, REJOIN, host.name, "its Node was deleted", waiting_for, disruptive=True))
+            actions.append(Action(self.name, REJOIN, host.name, "its Node was deleted", waiting_for))
 
     def _cannot_rejoin(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
         problem = self._quorum_at_risk(view, host, refusal)

@@ -13,29 +13,28 @@ from dataclasses import replace
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
 from sealcluster.api.conditions import Reason
-from sealcluster.core import paths
 from sealcluster.core.authorities import certificates, in_use, rotating, without_former
 from sealcluster.core.digest import digest
-from sealcluster.core.ops import File, InstallKubeletCertificates, Job, RequestKubeletCertificates, TrustAuthorities
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
-from sealcluster.core.ports import PKI, NodeIdentity
-from sealcluster.core.quorum import reason_not_to_stop
+from sealcluster.core.ops import Job, TrustAuthorities
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.ports import PKI
 from sealcluster.core.state import RotationRecord
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.kubelet_certificates import REQUEST_JOB, renew_kubelet
 from sealcluster.rules.certificates import (
-    PKI_DIRECTORY,
+    KUBELET_TRUST_JOB,
     RESTART_TIMEOUT,
     TRUST_JOB,
     authority_files,
-    busy_control_plane,
     distrustful,
-    parse_requests,
-    request_config,
+    expires_soon,
+    kubelet_fell_back,
     restart_digest,
     retiring,
+    successor_digest,
 )
-from sealcluster.rules.drain import max_unavailable
+from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REPLACE_AUTHORITIES
@@ -43,10 +42,9 @@ from sealcluster.rules.names import REPLACE_AUTHORITIES
 CREATE = ActionType("create", "create new certificate authorities")
 RENEW = ActionType("renew", "renew the kubelet's certificates")
 RETIRE = ActionType("retire", "drop the former certificate authorities")
-TRUST = ActionType("trust", "change to the new certificate authorities")
+TRUST = ActionType("trust", "change to the new certificate authorities", Stops.ETCD)
 
 MAINTENANCE = "its maintenance to end"
-REQUEST_JOB, RENEW_JOB = "kubelet-requests", "kubelet-certificates"
 
 
 class ReplaceAuthorities(Phase):
@@ -56,7 +54,8 @@ class ReplaceAuthorities(Phase):
     title = "replacing certificate authorities"
     milestone = True
     changes_nodes = True
-    exclusive_jobs = frozenset({REQUEST_JOB, RENEW_JOB, TRUST_JOB})
+    needs_texts = False
+    exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """The next steps; nothing in a cluster that keeps its CAs."""
@@ -81,7 +80,7 @@ class ReplaceAuthorities(Phase):
     def _renew(self, view: ClusterView, pki: PKI) -> PhasePlan:
         """Each kubelet after the control plane, whose certificates it must trust then."""
         joined = [h for h in view.desired if view.joined(h)]
-        left = [h for h in joined if not h.done(RENEW_JOB, _identity(pki))]
+        left = [h for h in joined if not h.done(KUBELET_TRUST_JOB, successor_digest(pki))]
         old = [h.name for h in view.control_plane if view.joined(h) and (h.facts is None or h.missing_certificates or restart_digest(h))]
         actions = tuple(self._renewals(view, left, old))
         if left or old:
@@ -121,7 +120,7 @@ class ReplaceAuthorities(Phase):
 
     def _trust(self, view: ClusterView, hosts: tuple[HostView, ...]) -> PhasePlan:
         """One control-plane host after another."""
-        reasons = {h.name: _not_now(view, h) for h in hosts}
+        reasons = {h.name: _reason_not_to_change(view, h) for h in hosts}
         running = next((a.host for a in view.running.values() if a.type is TRUST), "")
         first = running or next((name for name, reason in reasons.items() if not reason), hosts[0].name)
         watch = tuple(h.name for h in view.joined_control_plane)
@@ -129,7 +128,8 @@ class ReplaceAuthorities(Phase):
         for host in hosts:
             waiting_for = reasons[host.name] or ("" if host.name == first else f"{first} to change")
             why = "it still has the former ones"
-            actions.append(Action(self.name, TRUST, host.name, why, waiting_for, disruptive=True, watch=watch, job=TRUST_JOB))
+            urgent = expires_soon(view, host)
+            actions.append(Action(self.name, TRUST, host.name, why, waiting_for, urgent=urgent, watch=watch, job=TRUST_JOB))
         total = len(view.joined_control_plane)
         return PhasePlan(tuple(actions), done=total - len(hosts), total=total)
 
@@ -145,7 +145,8 @@ class ReplaceAuthorities(Phase):
             await executor.update_state(lambda state: replace(state, rotation=replace(state.rotation, running=False)))
             await executor.replace_pki(without_former(pki))
         elif action.type is RENEW:
-            await self._renew_kubelet(context, view, view.hosts[action.host], pki)
+            host, new = view.hosts[action.host], certificates(pki.ca)[1]
+            await renew_kubelet(context, view, host, step=KUBELET_TRUST_JOB, identity=successor_digest(pki), ca=new)
         else:
             op = TrustAuthorities(authority_files(pki), in_use(pki.ca)[0])
             await executor.run(
@@ -156,31 +157,18 @@ class ReplaceAuthorities(Phase):
         """Which certificates and CAs the control-plane hosts lack can be told only now."""
         return (action.host,) if action.host else [h.name for h in view().control_plane]
 
-    @staticmethod
-    async def _renew_kubelet(context: Context, view: ClusterView, host: HostView, pki: PKI) -> None:
-        op = RequestKubeletCertificates(paths.rootfs(view.name), request_config(view, host))
-        job = Job(REQUEST_JOB, _identity(pki), op, timeout=120)
-        requests = parse_requests((await context.executor.run(host.name, job, reason="CertificateFailed")).output)
-        node = NodeIdentity(host.name, host.node_ip)
-        signed = await context.certs.sign_kubelet(pki, node, certificate_policy(view), requests, context.clock.now())
-        new = certificates(pki.ca)[1]
-        # Control-plane hosts have this file for their API server too. It changes there when the former authority is dropped.
-        files = () if host.is_control_plane else (File(f"{PKI_DIRECTORY}/ca.crt", new.encode(), 0o644),)
-        install = Job(RENEW_JOB, _identity(pki), InstallKubeletCertificates(signed, new, files), timeout=120)
-        await context.executor.run(host.name, install, reason="CertificateFailed")
 
-
-def _not_now(view: ClusterView, host: HostView) -> str:
-    """What the change of a control-plane host waits for. It restarts etcd there, and so may an update elsewhere."""
+def _reason_not_to_change(view: ClusterView, host: HostView) -> str:
+    """What the change of a control-plane host waits for. Its certificates are renewed only afterwards."""
     if host.maintenance:
         return MAINTENANCE
-    updating = view.updates.updating_control_plane
-    if updating:
+    if kubelet := next((h.name for h in view.desired if kubelet_fell_back(view, h) and not view.failing(h)), ""):
+        return f"the kubelet's certificates on {kubelet}"
+    if expires_soon(view, host):
+        return reason_not_to_disrupt(view, host, TRUST.stops, urgent=True)
+    if updating := view.updates.updating_control_plane:
         return f"{updating} to be updated"
     begun = host.facts is not None and TRUST_JOB in host.facts.journal
-    return busy_control_plane(view, host, repairs=begun) or reason_not_to_stop(view, host)
-
-
-def _identity(pki: PKI) -> str:
-    """Identity of the new CA during the rotation."""
-    return digest(certificates(pki.ca)[1])
+    if not begun and host.name not in view.cluster.ready_control_plane:
+        return "its API server"
+    return reason_not_to_disrupt(view, host, TRUST.stops)

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
 from sealcluster.rules.names import running_job
 
-CLEAN = ActionType("clean", "clean the host")
+CLEAN = ActionType("clean", "clean the host", Stops.CLUSTER)
 RELEASE = ActionType("release", "release the host")
+GIVE_UP = ActionType("release", "release the host", Stops.CLUSTER)
 
 
 class Teardown(Phase):
@@ -30,7 +31,7 @@ class Teardown(Phase):
         for host in hosts:
             if out_of_reach(host):
                 if acknowledged(view, host):
-                    actions.append(Action(self.name, RELEASE, host.name, "it is acknowledged as lost", disruptive=True))
+                    actions.append(Action(self.name, GIVE_UP, host.name, "it is acknowledged as lost"))
                 else:
                     problems.append(lost(view, host, self.name))
             elif host.facts is not None:
@@ -44,7 +45,7 @@ class Teardown(Phase):
     def _action(self, view: ClusterView, host: HostView, workers_left: list[str]) -> Action:
         if ours(view, host):
             waiting_for = f"{workers_left[0]} to be cleaned" if host.was_control_plane and workers_left else ""
-            return Action(self.name, CLEAN, host.name, "the cluster is being deleted", waiting_for, disruptive=True, job=CLEAN_JOB)
+            return Action(self.name, CLEAN, host.name, "the cluster is being deleted", waiting_for, job=CLEAN_JOB)
         foreign = host.facts is not None and host.facts.owner is not None
         job = "" if foreign else running_job(host)
         why = "it belongs to another cluster now" if foreign else "it is clean"

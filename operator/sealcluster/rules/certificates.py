@@ -7,10 +7,12 @@ from dataclasses import replace
 from functools import lru_cache
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION
-from sealcluster.core.authorities import AUTHORITY_PATHS, in_use, replaced, rotating
+from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, replaced, rotating
+from sealcluster.core.digest import digest
 from sealcluster.core.ops import File
 from sealcluster.core.ports import PKI
-from sealcluster.core.quorum import etcd_state
+from sealcluster.core.renewal import is_due
+from sealcluster.core.updates import ROOTFS
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.render.kubeadm.documents import render_csr
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
@@ -20,6 +22,9 @@ TRUST_JOB = "trust-authorities"
 """Journal step: the change of a host to new CAs, which ends with a restart of its control plane."""
 CONTROLLERS_JOB, RESTART_JOB = "controller-certificates", "restart-controllers"
 """Journal steps: the installation of certificates that a controller loads only at its start, and the restart that must follow with the same digest."""
+KUBELET_TRUST_JOB = "kubelet-certificates"
+"""Journal step: the change of a kubelet to the new CA during a rotation."""
+API_SERVER_JOB = "restart-api-server"
 RESTART_TIMEOUT = 400.0
 """Seconds. After several restarts in a short time, kubelet waits for up to 5 minutes before the next one."""
 
@@ -41,7 +46,8 @@ def _file(name: str, text: str, mode: int = 0o600) -> File:
 def request_config(view: ClusterView, host: HostView) -> bytes:
     """kubeadm's configuration for signing requests of this host."""
     inputs = cluster_inputs(view)
-    if host.name in view.updates.outdated:  # its kubeadm is older than the images of the spec
+    installed = bool(view.images_for(host)) and host.done(ROOTFS, view.updates.revision(host).parts)
+    if view.joined(host) and not installed:  # its kubeadm may be older than the images of the spec
         inputs = replace(inputs, kubernetes_version=view.version_of(host))
     return render_csr(inputs, node_inputs(view, host)).encode()
 
@@ -104,22 +110,32 @@ def _replacements(pki: PKI) -> Mapping[str, str]:
     return {file.path: digest_of(file) for file in authority_files(pki) if file.path in AUTHORITY_PATHS}
 
 
-def busy_control_plane(view: ClusterView, host: HostView, *, repairs: bool) -> str:
-    """What must recover before this host is touched. A silent API server is no obstacle if the action `repairs` it. Hosts that are out of reach are
-    not waited for, else the certificates of the others would expire."""
-    if host.name not in view.cluster.ready_control_plane:
-        return "" if repairs else "its API server"
-    etcd = etcd_state(view)
-    for other in view.serving_control_plane:
-        if other.name == host.name or view.failing(other):
-            continue
-        if other.name not in view.cluster.ready_control_plane:
-            return f"the API server on {other.name}"
-        if other.name not in etcd.healthy:
-            return f"the etcd member on {other.name}"
-    return ""
-
-
 def certificates_ready(view: ClusterView, host: HostView) -> bool:
     """True if the control-plane host has all its certificates, and the CAs in use."""
     return view.pki is not None and not host.missing_certificates and _trusts(host, view.pki)
+
+
+def expires_soon(view: ClusterView, host: HostView) -> bool:
+    """True once half of the time between the planned renewal of the host's certificates and their end has passed."""
+    ends = host.soonest_expiry
+    return ends is not None and bool(host.renewals) and is_due(view, (min(host.renewals.values()) + ends) / 2)
+
+
+def kubelet_expired(view: ClusterView, host: HostView) -> bool:
+    """True if the client certificate of a joined host's kubelet has expired. It cannot ask for a new one then."""
+    return host.facts is not None and view.joined(host) and is_due(view, host.kubelet_expiry)
+
+
+def successor_digest(pki: PKI) -> str:
+    """Identity of the new CA during a rotation."""
+    return digest(certificates(pki.ca)[1])
+
+
+def kubelet_fell_back(view: ClusterView, host: HostView) -> bool:
+    """True if a kubelet that had a certificate of the new CA has renewed it with the former one.
+
+    The cluster signs with the former CA until the control plane has changed, which may take months.
+    """
+    if view.pki is None or host.facts is None or not host.kubelet_of_former_authority or not view.joined(host):
+        return False
+    return not rotating(view.pki) or host.done(KUBELET_TRUST_JOB, successor_digest(view.pki))

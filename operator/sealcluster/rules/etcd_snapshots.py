@@ -6,15 +6,17 @@ from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.digest import digest
 from sealcluster.core.plan import ActionType
 from sealcluster.core.updates import RETURNED
-from sealcluster.core.view import MAX_SKEW, ClusterView, HostView
+from sealcluster.core.view import INITIALIZED, JOINED, MAX_SKEW, ClusterView, HostView
 
 TAKE = ActionType("take", "take a snapshot of etcd")
 
 SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB = "etcd-snapshot", "etcd-snapshot-request", "etcd-snapshot-update"
 """Journal steps. The digests of the last two tell which request was served, and before which update of the host the snapshot was taken."""
 SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB})
-QUIET = 3600.0
+QUIET = 240.0
 """Seconds after an operator has started in which it takes no scheduled snapshot. A short command never takes one."""
+FIRST = 3600.0
+"""Seconds after its join at which a host takes its first snapshot, unless the interval is shorter."""
 DAY = 86400.0
 
 
@@ -37,9 +39,17 @@ def why_due(view: ClusterView, host: HostView) -> str:
     if view.observed_for < min(interval, QUIET):
         return ""
     if not host.facts.snapshots:
-        return "there is none"
+        return "there is none" if _member_for(view, host) >= min(interval, FIRST) else ""
     age = view.clock_of(host) - host.facts.snapshots[0].time
     return "" if -MAX_SKEW <= age < interval else "the newest one is old"  # a time in the future comes from a clock that was wrong
+
+
+def _member_for(view: ClusterView, host: HostView) -> float:
+    """Seconds since the host joined, by its own clock. If that clock was set back, the time of observation counts."""
+    journal = host.facts.journal if host.facts is not None else {}
+    joined = journal.get(JOINED) or journal.get(INITIALIZED)
+    age = view.clock_of(host) - joined.time if joined is not None else 0.0
+    return age if age >= 0 else view.observed_for
 
 
 def open_request(view: ClusterView, host: HostView) -> str:

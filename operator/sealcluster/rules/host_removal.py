@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.facts import EtcdMember
-from sealcluster.core.plan import ActionType, Problem
+from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import INITIALIZED, JOINED, ClusterView, HostView
 
-REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}")
+REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}", Stops.MEMBER)
 
 CLEAN_JOB, ETCD_JOB = "clean", "etcd-member"
 ETCD_JOBS = (INITIALIZED, JOINED, ETCD_JOB)

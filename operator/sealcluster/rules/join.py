@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from sealcluster.core.plan import Stops
 from sealcluster.core.view import JOINED, RESET_JOB, ClusterView, HostView
 from sealcluster.rules.certificates import closed_to_joins, distrustful
+from sealcluster.rules.disruption import reason_not_to_disrupt, third_member
 from sealcluster.rules.names import JOIN_JOB, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
 
@@ -19,9 +21,16 @@ def must_reset(host: HostView) -> bool:
     return entry is not None and entry.state in ("started", "failed") and not clean
 
 
+def _joins_first(view: ClusterView, host: HostView) -> bool:
+    """True for the third member of etcd that an upgrade waits for, once kubeadm would give it the spec's version."""
+    if not host.is_control_plane or third_member(view) is None or view.cluster.kubeadm_version != view.version:
+        return False
+    return not view.updates.ahead and not reason_not_to_disrupt(view, host, Stops.MEMBER)
+
+
 def waiting_for_cluster(view: ClusterView, host: HostView) -> str:
     """What the cluster must finish or notice before this host can join; empty: nothing."""
-    if view.updates.outdated_control_plane:
+    if view.updates.outdated_control_plane and not _joins_first(view, host):
         return f"{view.updates.outdated_control_plane} to be updated"
     replaced = next((h.name for h in outdated_until_replaced(view) if not view.failing(h)), "")
     if replaced:

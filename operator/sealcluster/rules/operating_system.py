@@ -28,7 +28,7 @@ def next_job(view: ClusterView, host: HostView) -> Job | None:
     task, text = view.spec.rollout.task, task_text(view)
     if task is not None and text is not None and task_due(view, host):
         return Job(TASK_JOB, digest(text), Guest("/root", (text,)), duration(task.timeout).total_seconds())
-    if _reboot_due(view, host) and not _blocked(host) and not _rebooting(view, host) and not _rebooted(host):
+    if _reboot_due(view, host) and not _blocked(host) and not rebooting(view, host) and not _rebooted(host):
         assert host.facts is not None
         return Job(REBOOT_JOB, _reboot_digest(host), ops.Reboot(host.facts.boot_id), timeout=60)
     return None
@@ -36,7 +36,7 @@ def next_job(view: ClusterView, host: HostView) -> Job | None:
 
 def not_rebooted(view: ClusterView, host: HostView) -> str:
     """What is missing until the host is back from its reboot."""
-    if _rebooting(view, host):
+    if rebooting(view, host):
         return "it to reboot"
     if _reboot_due(view, host) and _blocked(host):
         return "a program that blocks its reboot, such as a package manager (systemd-inhibit --list)"
@@ -75,7 +75,7 @@ def _reboot_digest(host: HostView) -> str:
     return digest(REBOOT_JOB, host.facts.boot_id)
 
 
-def _rebooting(view: ClusterView, host: HostView) -> bool:
+def rebooting(view: ClusterView, host: HostView) -> bool:
     """True from the order to reboot until the host has gone down."""
     if host.facts is None or not host.done(REBOOT_JOB, _reboot_digest(host)):
         return False

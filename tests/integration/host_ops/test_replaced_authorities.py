@@ -7,6 +7,7 @@ import pytest
 from integration.host_ops.test_certificates import public_of_key, public_of_request, requests
 from integration.host_ops.test_updates import calls  # noqa: F401 - a fixture
 from sealcluster.core.ops import ConnectKubelet, File, InstallKubeletCertificates, RequestKubeletCertificates, TrustAuthorities
+from sealcluster.core.ports import FactsQuery
 from sshkit.ops import CONFIG, ROOT, do, done
 
 CA = File("/etc/kubernetes/pki/ca.crt", b"NEW CA", 0o644)
@@ -118,3 +119,13 @@ async def test_somebody_elses_kubeconfig_stays(control_plane):
     other.write_text("theirs: certificate-authority-data: b2xk\n")
     await done(control_plane, TrustAuthorities((CA,), "NEW CA"))
     assert other.read_text() == "theirs: certificate-authority-data: b2xk\n"
+
+
+@pytest.mark.parametrize("order", [("CERTIFICATE", "EC PRIVATE KEY", "CERTIFICATE"), ("EC PRIVATE KEY", "CERTIFICATE")])
+async def test_the_kubelets_certificate_is_observed_without_its_key(m1, order):
+    assert (await m1.port_.facts(FactsQuery())).kubelet_certificate == ""
+    blocks = [f"-----BEGIN {kind}-----\nblock{number}\n-----END {kind}-----\n" for number, kind in enumerate(order)]
+    file = m1.file("/var/lib/kubelet/pki/kubelet-client-current.pem")
+    file.parent.mkdir(parents=True)
+    file.write_text("".join(blocks))
+    assert (await m1.port_.facts(FactsQuery())).kubelet_certificate == blocks[order.index("CERTIFICATE")].strip()

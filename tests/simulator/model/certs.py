@@ -6,7 +6,7 @@ import base64
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from sealcluster.core.authorities import certificates, in_use, keys
+from sealcluster.core.authorities import certificates, in_use, keys, replaced
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
 from sealcluster.pki.encryption import encryption_config
@@ -79,6 +79,10 @@ class ModelCerts:
     def renewals(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str]) -> dict[str, float]:
         """When each of these certificates is to be renewed. The model's certificate authorities never end."""
         return {name: self._renewal(found[name]) for name in self._names(node) if name in found}
+
+    def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
+        """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
+        return replaced(pki) and certificate_texts.read(pem)["issuer"] != self._signature(pki, "client")["issuer"]
 
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
         """The same for the client certificate in an admin kubeconfig."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import re
 from dataclasses import dataclass
 from typing import Any
 
@@ -38,6 +39,7 @@ class InitConfig:
     port: int
     version: str
     serving_bootstrap: bool
+    signing_duration: float
 
 
 @dataclass(frozen=True)
@@ -86,7 +88,16 @@ def read_init(config: bytes, hostname: str, address: str) -> InitConfig:
     node = _node(init, init.get("localAPIEndpoint") or {}, hostname, address)
     domain, port = _split(cluster.get("controlPlaneEndpoint") or "", node.address)
     kubelet = found.get("KubeletConfiguration") or {}
-    return InitConfig(node, domain, port, str(cluster.get("kubernetesVersion") or ""), bool(kubelet.get("serverTLSBootstrap")))
+    version, serving = str(cluster.get("kubernetesVersion") or ""), bool(kubelet.get("serverTLSBootstrap"))
+    return InitConfig(node, domain, port, version, serving, _signing_duration(cluster))
+
+
+def _signing_duration(cluster: dict[str, Any]) -> float:
+    """Seconds of the controller manager's ``--cluster-signing-duration``."""
+    raw = (cluster.get("controllerManager") or {}).get("extraArgs") or {}
+    flags = raw if isinstance(raw, dict) else {flag["name"]: flag["value"] for flag in raw}
+    parts = re.findall(r"(\d+)([hms])", flags.get("cluster-signing-duration", "8760h"))
+    return sum(float(number) * {"h": 3600, "m": 60, "s": 1}[unit] for number, unit in parts)
 
 
 def read_join(config: bytes, found: bytes, hostname: str, address: str) -> JoinConfig:

@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
+from simulator.model import expiry
 from simulator.model.etcd import Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
-from simulator.model.machine import ETCD_DATA, KUBELET_CONF, MANIFESTS, PKI, Machine
+from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.network import ADDRESS_PORT, Network
 from simulator.model.pods import StaticPods
 from simulator.model.registry import DEBUG_PORT
@@ -64,7 +65,8 @@ class ControlPlanes:
 
     def etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         """True if this member runs on this machine with its own data."""
-        return machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
+        valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
+        return valid and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
 
     def etcd_healthy(self, machine: Machine, kube: ModelKube, now: float) -> bool:
         """True if the member on this machine answers reads that need a quorum."""
@@ -98,7 +100,7 @@ class ControlPlanes:
     # --- API servers -------------------------------------------------------------------------------------------
     def api_up(self, machine: Machine | None, kube: ModelKube, now: float) -> bool:
         """True if the API server on this machine answers /readyz for this cluster."""
-        if machine is None or self.of(machine) is not kube:
+        if machine is None or self.of(machine) is not kube or expiry.ends(machine, expiry.API_SERVER_CERTIFICATE) <= now:
             return False
         up = self._up.get(machine.name) if self._up is not None else None
         if up is None:
@@ -198,6 +200,9 @@ class ControlPlanes:
     def kubelet_reports(self, machine: Machine, kube: ModelKube, now: float) -> bool:
         """True if the kubelet on this machine runs and reaches the API of this cluster."""
         if not (machine.powered and machine.units.active("kubelet") and machine.units.active("containerd")):
+            return False
+        expiry.rotate_kubelet_certificate(machine, self.network.named.values(), now)
+        if expiry.ends(machine, KUBELET_CERTIFICATE) <= now:
             return False
         server = _SERVER.search(machine.files.text(KUBELET_CONF))
         if server is None or self.of(machine) is not kube:

@@ -72,6 +72,8 @@ class ModelKube:
     """Names of the applied applications."""
     blocked_evictions: dict[str, str] = field(default_factory=dict)
     """Node name to the reason why a disruption budget blocks evictions."""
+    signing_duration: float = 365 * 86400.0
+    """Seconds for which the certificates are valid that the cluster signs for kubelets."""
     serving_bootstrap: bool = False
     """True if kubelets ask the cluster for their serving certificates."""
     serving_requests: dict[str, ServingRequest] = field(default_factory=dict)

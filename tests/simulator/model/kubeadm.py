@@ -8,6 +8,7 @@ import hashlib
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
+from simulator.clock import true_time
 from simulator.model import certificate_texts, configs
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
@@ -102,7 +103,8 @@ def _add_node(kube: ModelKube, node: configs.NodeConfig, machine: Machine, taint
     """Register the Node. Its kubelet then asks for a serving certificate, if the cluster's configuration says so."""
     added = kube.add_node(node.name, machine.name, control_plane=control_plane, taints=taints, arch=machine.hardware.arch)
     former, added.addresses = added.addresses, frozenset({node.name, node.address})
-    certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="")
+    life = {"begins": true_time(), "expires": true_time() + kube.signing_duration}
+    certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **life)
     machine.files.write(KUBELET_CERTIFICATE, certificate.encode(), 0o600)
     machine.files.write(KUBELET_AUTHORITY, kube.ca.encode())
     if kube.serving_bootstrap:
@@ -127,6 +129,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
         raise Failed(1, f"error execution phase certs: missing {', '.join(missing)}")
     _check_second_init(run, rebuilt=bool(op.snapshot))
     kube = run.world.new_kube(run.owner, machine.files.text(f"{PKI}/ca.crt"), config.domain, config.port, config.version)
+    kube.signing_duration = config.signing_duration
     if op.snapshot:
         if op.snapshot not in machine.store:
             raise Failed(66, "starting etcd from the snapshot: the snapshot is not on this host")

@@ -8,8 +8,9 @@ from collections.abc import Iterator
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
+from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
-from simulator.model.machine import KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
+from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
 from simulator.model.world import ModelWorld
 
 PROBE = 2.0
@@ -36,6 +37,7 @@ def probing(world: ModelWorld, machine: Machine, query: FactsQuery) -> float:
 def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_now: float) -> HostFacts:
     """All facts of a machine."""
     now = world.now()
+    rotate_kubelet_certificate(machine, world.machines.values(), now)
     hardware = machine.hardware
     since, bridge = machine.bridge
     files = machine.managed_files() | {
@@ -85,6 +87,7 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         static_pods=machine.static_pods(),
         pod_images=_pod_images(machine),
         kubelet_server=machine.files.text(KUBELET_CONF).removeprefix("server: ").strip(),
+        kubelet_certificate=machine.files.text(KUBELET_CERTIFICATE),
         previous_versions=frozenset(machine.previous_manifests),
         certificates=_certificates(machine) if query.certificates else {},
         etcd=_etcd(world, machine, now) if query.etcd else None,

@@ -6,7 +6,8 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from simulator.model.machine import MANIFESTS, Machine
+from simulator.model import expiry
+from simulator.model.machine import KUBELET_CERTIFICATE, MANIFESTS, Machine
 
 FILE_CHECK = 20.0
 """Seconds between two times at which kubelet reads its static pods (`fileCheckFrequency`)."""
@@ -15,6 +16,12 @@ KUBECONFIGS = {
     "kube-scheduler.yaml": "/etc/kubernetes/scheduler.conf",
 }
 """Files that controllers read only at their start."""
+
+
+def _kubelet_works(machine: Machine) -> bool:
+    """A kubelet that starts with an expired certificate ends at once."""
+    running = machine.units.active("kubelet") and machine.units.active("containerd")
+    return running and machine.units.since("kubelet") <= expiry.ends(machine, KUBELET_CERTIFICATE)
 
 
 @dataclass
@@ -54,7 +61,7 @@ class StaticPods:
         if not machine.powered:
             pods.clear()
             return pods
-        if not (machine.units.active("kubelet") and machine.units.active("containerd")):
+        if not _kubelet_works(machine):
             return pods
         began = max(machine.units.since("kubelet"), machine.units.since("containerd"))
         read = self.unwatched.pop(machine.name, None)

@@ -71,6 +71,10 @@ class ModelWorkload:
         self._world.control_planes.sync_nodes(kube, self._world.now())
         return kube
 
+    async def kubeadm_version(self) -> str:
+        """The version in kubeadm's stored configuration."""
+        return (await self._kube("reading kubeadm's configuration")).version
+
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Create a bootstrap token or extend it."""
         kube = await self._kube("creating a bootstrap token")

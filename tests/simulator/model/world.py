@@ -11,6 +11,7 @@ from typing import Any
 from simulator.clock import true_time
 from simulator.model.control_plane import ControlPlanes
 from simulator.model.etcd import EtcdCluster, Member
+from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.kube import ModelKube
 from simulator.model.ledger import Ledger
 from simulator.model.machine import Machine
@@ -128,6 +129,7 @@ class ModelWorld:
         if not machine.powered:
             return
         self.note(f"{machine.name}: power off")
+        rotate_kubelet_certificate(machine, self.machines.values(), self.now())
         machine.powered = False
         machine.units.power_lost(self.now())
         machine.files.remove("/run")

@@ -102,3 +102,15 @@ async def test_only_the_first_request_waits_for_a_host_that_was_powered_off(api:
     api.will((200, {}), (200, {"items": []}), (200, {"items": []}))
     assert (await workloads.open("t/demo", endpoints, "d", AUTHORITIES).facts()).ready_control_plane == {"m2"}
     await workloads.close()
+
+
+@pytest.mark.parametrize(
+    ("data", "version"),
+    [({"ClusterConfiguration": "kind: ClusterConfiguration\nkubernetesVersion: v1.35.2\n"}, "v1.35.2"), (None, "")],
+)
+async def test_the_version_in_kubeadms_configuration(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch, data: object, version: str) -> None:
+    workloads = pools(api, ManualClock(), monkeypatch)
+    monkeypatch.setattr(kube_workload, "_url", lambda _endpoint: api.transport.server)
+    api.will((200, {"data": data}))
+    assert await workloads.open("t/demo", [Endpoint("m1", "10.0.0.11", 6443)], "d", AUTHORITIES).kubeadm_version() == version
+    await workloads.close()

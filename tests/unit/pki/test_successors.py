@@ -111,3 +111,11 @@ def test_the_published_kubeconfig_is_written_twice(former, both):
         assert certs.kubeconfig_renewal(stored, written(stored)) > NOW.timestamp()
         assert certs.kubeconfig_renewal(current, written(stored)) == 0.0
     assert certs.kubeconfig_renewal(without_former(both), written(without_former(both))) > NOW.timestamp()
+
+
+def test_certificates_of_the_former_authority_are_told_from_those_of_the_new_one(former, both):
+    certs = Certificates(NOW.timestamp, admin_kubeconfig)
+    old, new = (create_client(SERVER, load_authority("ca", pki.ca), YEARS, NOW).certificate for pki in (former, both))
+    assert not certs.is_of_former_authority(former, old)
+    for pki in (both, without_former(both)):
+        assert [certs.is_of_former_authority(pki, pem) for pem in (old, new)] == [True, False]

@@ -133,6 +133,24 @@ OPERATION: Mapping[Reason, Entry] = {
         "A Node is not Ready, or CoreDNS has no ready pod.",
         "Check the kubelet of the Node that the message names: journalctl -u kubelet. For CoreDNS: kubectl -n kube-system get pods.",
     ),
+    Reason.SETTINGS_FAILED: for_host(
+        C.WORKERS_READY,
+        TRANSIENT,
+        "Changed settings (spec.kubeadm, spec.network.proxyMode) could not be applied. No other host is updated meanwhile.",
+        "Read the last lines in status.lastFailure, and correct or undo the change. SealCluster retries.",
+    ),
+    Reason.TASK_FAILED: for_host(
+        C.WORKERS_READY,
+        TRANSIENT,
+        "The task in spec.rollout.task failed or ran out of time. The host stays drained, and no other one is updated.",
+        "Read the task's last lines in status.lastFailure, and repair the host or the task. SealCluster retries.",
+    ),
+    Reason.REBOOT_FAILED: for_host(
+        C.WORKERS_READY,
+        TRANSIENT,
+        "The host refused to reboot for its update. It stays drained, and no other one is updated.",
+        "Run `systemd-inhibit --list` on the host to see what blocks it, or reboot it yourself. SealCluster retries.",
+    ),
     Reason.DRAIN_BLOCKED: for_host(
         C.WORKERS_READY,
         TERMINAL,

@@ -37,7 +37,8 @@ def made_from(spec: SealClusterSpec) -> dict[str, str]:
 def settings(spec: SealClusterSpec) -> dict[str, str]:
     """Returns the values of `SETTINGS` by path."""
     documents = {f"spec.kubeadm.{name}": _digest(document) for name, document in spec.kubeadm.dump().items()}
-    return {path: documents.get(path, str(spec.network.proxy_mode)) for path in SETTINGS}
+    values = documents | {"spec.network.proxyMode": str(spec.network.proxy_mode)}
+    return {path: values[path] for path in SETTINGS}
 
 
 def built_into_hosts(spec: SealClusterSpec) -> dict[str, str]:

@@ -73,6 +73,11 @@ section static-pods
 section kubelet-server
 [ -e "$R/etc/kubernetes/kubelet.conf" ] && sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
 
+# The file also has the private key, which must not leave the host.
+section kubelet-certificate
+pem=$R/var/lib/kubelet/pki/kubelet-client-current.pem
+[ -e "$pem" ] && sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----END /{p;/^-----END /q;}' "$pem" 2>/dev/null
+
 section previous-versions
 for f in "$S"/manifests/v*/etcd.yaml; do
 	[ -e "$f" ] && f=${f%/*} && printf '%s\n' "${f##*/}"

@@ -1,0 +1,201 @@
+"""Whose update begins now, and what each of the other hosts waits for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cached_property, partial
+
+from sealcluster.core.images import version_numbers
+from sealcluster.core.plan import Problem, Stops
+from sealcluster.core.state import MAINTENANCE
+from sealcluster.core.view import ClusterView, HostView
+from sealcluster.rules.certificates import distrustful
+from sealcluster.rules.disruption import away, cordoned, first_obstacle, no_place, reason_not_to_disrupt, set_aside
+from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.etcd_snapshots import before_update
+from sealcluster.rules.hosts_file import hosts_file_written
+from sealcluster.rules.kubernetes_versions import next_intermediate
+from sealcluster.rules.names import API_SERVER, JOIN_JOB, running_job
+from sealcluster.rules.removal_guards import outdated_until_replaced
+from sealcluster.rules.rollout_gate import closed_window, missing_approval
+from sealcluster.rules.rollout_progress import begins_with_drain, earlier_update_failed, spec_changed
+
+
+class Turns:
+    """The choice of one pass. `waiting` and `begun` hold only hosts that answer and are not in maintenance."""
+
+    def __init__(self, view: ClusterView, waiting: Sequence[HostView], begun: Sequence[HostView], phase: str) -> None:
+        self._view = view
+        self._begun = begun
+        replaced = outdated_until_replaced(view)
+        self._changed = bool(replaced) or any(spec_changed(view, host) for host in waiting)
+        self._unapproved = missing_approval(view, phase) if self._changed else None
+        self._closed = closed_window(view, phase) if waiting or replaced else None
+        # Outside a window, a reboot that a host asks for is no part of the plan: the spec is already applied.
+        self.waiting = [h for h in waiting if self._closed is None or spec_changed(view, h) or cordoned(view, h)]
+        # A host that is being replaced, perhaps because it fails, goes last.
+        self._queue = sorted((*self.waiting, *replaced), key=lambda h: (h.leaving and view.failing(h), update_order(view, h)))
+        self._control_plane = [h.name for h in (*begun, *self._queue) if h.is_control_plane]
+        self._busy = [h.name for h in begun]
+        """Hosts whose update has begun or begins in this pass."""
+
+    def awaited_decision(self) -> list[Problem]:
+        """The approval, or else the window, that changes of the spec wait for."""
+        awaited = self._unapproved or self._closed
+        return [awaited] if awaited is not None and self._changed else []
+
+    @cached_property
+    def drained_too_early(self) -> list[HostView]:
+        """Drained hosts whose turn has moved back because the spec changed. They take pods until then, or two hosts
+        would be unavailable."""
+        drained = (h for h in self._queue if _drained(self._view, h))
+        return [h for h in drained if self._unapproved is not None or (self._control_plane and not h.is_control_plane)]
+
+    def choose(self) -> Iterator[tuple[HostView, str]]:
+        """Yield each waiting host in order, with what it waits for; empty: its update begins."""
+        checks = (
+            self._cluster_serves,
+            self._others_are_ready,
+            partial(reason_not_to_update, self._view),
+            self._maintenance_has_ended,
+            self._is_approved,
+            self._window_is_open,
+            self._control_plane_goes_first,
+            self._room_to_drain,
+            self._drain_was_forecast,
+        )
+        for host in self._queue:
+            if host in self.drained_too_early:
+                continue
+            waiting_for = first_obstacle(checks, host)
+            if not waiting_for or cordoned(self._view, host):  # a drain that has begun keeps its place while it waits
+                self._busy.append(host.name)
+                self._taken[host.name] = None
+            yield host, waiting_for
+
+    # --- the checks, in their order -----------------------------------------------------------------------------------
+    def _cluster_serves(self, _host: HostView) -> str:
+        return self._blocked
+
+    def _others_are_ready(self, host: HostView) -> str:
+        return next((f"node {name} to be Ready" for name in self._unready if name != host.name), "")
+
+    def _maintenance_has_ended(self, host: HostView) -> str:
+        """A control-plane host in maintenance may stop at any time, and no kubelet may be newer than its API server."""
+        wanted = version_numbers(self._view.version)[:2]
+        for other in self._view.control_plane:
+            node = self._view.node(other) if other.maintenance else None
+            if node is not None and (host.is_control_plane or version_numbers(node.version)[:2] < wanted):
+                return f"the maintenance of {other.name} to end"
+        return ""
+
+    def _is_approved(self, _host: HostView) -> str:
+        return "" if self._unapproved is None else "its approval"
+
+    def _window_is_open(self, host: HostView) -> str:
+        """A host that is drained already need not wait."""
+        return "" if self._closed is None or cordoned(self._view, host) else "a maintenance window"
+
+    def _control_plane_goes_first(self, host: HostView) -> str:
+        """While any control-plane host is left, only the first of them begins, and beside no other host."""
+        if not self._control_plane:
+            return ""
+        if self._busy:
+            return f"{self._busy[0]} to be updated"
+        return "" if self._control_plane[0] == host.name else f"{self._control_plane[0]} to be updated"
+
+    def _room_to_drain(self, host: HostView) -> str:
+        return no_place(self._view, host, self._taken)
+
+    def _drain_was_forecast(self, host: HostView) -> str:
+        """People are told what would block the drains before the first one begins."""
+        if self._begun or self._view.cluster.drain_blockers or not begins_with_drain(self._view, host):
+            return ""
+        return "a look at what would block its drain"
+
+    # --- what is the same for all hosts -------------------------------------------------------------------------------
+    @cached_property
+    def _blocked(self) -> str:
+        """What every further update waits for."""
+        view = self._view
+        if view.leader is None or not view.cluster.reachable:
+            return API_SERVER
+        if view.registry is None or not tree_ready(view, view.registry):
+            return "the registry to hold the new images"
+        if failing := next((h.name for h in self._begun if view.failing(h)), ""):
+            return f"{failing} to be repaired"
+        if joining := next((h.name for h in view.desired if running_job(h, JOIN_JOB)), ""):
+            return f"{joining} to join"
+        if not view.cluster.dns_ready:
+            return "CoreDNS"
+        return next((f"{h.name} to take pods again" for h in self.drained_too_early), "")
+
+    @cached_property
+    def _unready(self) -> list[str]:
+        """Unhealthy hosts. A host that the last update broke needs the next one, so it holds up nobody."""
+        view = self._view
+        exempt = {h.name for h in self._begun} | {h.name for h in self._queue if earlier_update_failed(view, h)}
+        working = (h for h in view.desired if view.joined(h) and not h.maintenance and h.name not in exempt)
+        return [h.name for h in working if h.facts is None or (node := view.node(h)) is None or not node.ready]
+
+    @cached_property
+    def _taken(self) -> dict[str, None]:
+        """Hosts that count against maxUnavailable.
+
+        Workers whose removal has begun are about to be drained; a leaving control-plane host may still wait for
+        updates. Waiting hosts that are cordoned count from their turn on, because they may wait for the control plane.
+        """
+        view = self._view
+        leaving = (h for h in view.leaving if h.entry is not None and h.entry.leaving and not h.was_control_plane)
+        removed = (h.name for h in leaving if h.facts is not None and view.node(h) and h.name not in view.drained)
+        taken = away(view, *(h.name for h in self._begun), *set_aside(view), *removed)
+        for host in self._queue:
+            taken.pop(host.name, None)
+        return taken
+
+
+def reason_not_to_update(view: ClusterView, host: HostView) -> str:
+    """What the update or the reboot of a control-plane host waits for, apart from its turn."""
+    if not host.is_control_plane:
+        return ""
+    checks = (_hosts_file_is_written, _gate_is_open, _authorities_are_settled, _snapshots_are_taken)
+    return first_obstacle((partial(check, view) for check in checks), host)
+
+
+def _hosts_file_is_written(view: ClusterView, host: HostView) -> str:
+    """A host that is being replaced pulls its images from a registry that may have moved."""
+    return "its entries in /etc/hosts" if host.leaving and not hosts_file_written(view, host) else ""
+
+
+def _gate_is_open(view: ClusterView, host: HostView) -> str:
+    return reason_not_to_disrupt(view, host, Stops.ETCD, begins=True)
+
+
+def _authorities_are_settled(view: ClusterView, host: HostView) -> str:
+    """The change of authorities waits for updates that have begun and for silent API servers, so those do not wait."""
+    changing = distrustful(view)
+    if not changing or view.updates.updating_control_plane or host.name not in view.cluster.ready_control_plane:
+        return ""
+    return f"{changing[0].name} to change its certificate authorities"
+
+
+def _snapshots_are_taken(view: ClusterView, host: HostView) -> str:
+    """All hosts take theirs before the first update begins. Those in maintenance are waited for anyway."""
+    hosts = (h for h in (host, *view.control_plane) if view.joined(h) and not h.maintenance and not h.leaving)
+    return next((f"a snapshot of etcd on {h.name}" for h in hosts if before_update(view, h)), "")
+
+
+def update_order(view: ClusterView, host: HostView) -> tuple[bool, bool, tuple[int, ...], bool]:
+    """Control-plane hosts first, and the oldest control plane first. Among equals, those that an earlier update left unfinished or cordoned."""
+    image = next_intermediate(view, host)
+    unfinished = earlier_update_failed(view, host) or cordoned(view, host)
+    return not host.is_control_plane, image is None, version_numbers(image.version) if image else (), not unfinished
+
+
+def _drained(view: ClusterView, host: HostView) -> bool:
+    """True if the host is or is being drained for an update, although it could take pods."""
+    node = view.node(host)
+    if node is None or not node.ready or (host.entry is not None and host.entry.drained == MAINTENANCE):
+        return False
+    running = view.running.get(host.name)
+    return node.cordoned or bool(host.entry and host.entry.drained) or (running is not None and running.drains)
