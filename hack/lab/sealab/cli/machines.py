@@ -11,6 +11,7 @@ from sealab import machines
 from sealab.errors import LabError
 from sealab.machines.spec import MachineSpec
 from sealab.machines.ssh import ssh_command, ssh_environment
+from sealab.machines.systems import FIREWALLS, SYSTEMS
 
 
 def register(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
@@ -41,6 +42,7 @@ def register(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") ->
 MACHINE_HELP = (
     "replaces -n, repeatable; options: port=2222 user=ops auth=key|password|both sudo=nopasswd|password"
     " disk=6 (GiB) hostname=… id=… address=… cloud-hosts=yes kind=vm arch=arm64 memory=2048 (MiB)"
+    f" system={'|'.join(SYSTEMS)} firewall={'|'.join(FIREWALLS)}"
 )
 
 
@@ -57,6 +59,8 @@ def parse_machine(text: str) -> MachineSpec:
         "hostname": ("hostname", str),
         "id": ("machine_id", str),
         "address": ("address", str),
+        "system": ("system", str),
+        "firewall": ("firewall", str),
         "kind": ("kind", _choice("container", "vm")),
         "arch": ("arch", _choice("amd64", "arm64")),
         "memory": ("memory_mib", int),

@@ -146,7 +146,8 @@ def _runtime_spec(layout: Layout, machine: str, hostname: str) -> dict[str, Any]
         "process": {
             "terminal": False,
             "user": {"uid": 0, "gid": 0},
-            "args": ["/sbin/init"],
+            # From 256 on, systemd wants this word on its command line if the host has cgroup v1.
+            "args": ["/sbin/init", "SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1"],
             "cwd": "/",
             "env": [f"PATH={_PATH}", "container=docker", "TERM=linux", "HOME=/root"],
             "capabilities": dict.fromkeys(("bounding", "effective", "permitted"), capabilities),

@@ -23,8 +23,11 @@ def write_identity(layout: Layout, record: MachineRecord, gateway: str) -> None:
         (etc / "machine-hosts.template").write_text(hosts)
         # An alias, so that units ordered after cloud-init start after the file was rewritten.
         (etc / "systemd/system/cloud-init.service").symlink_to("/etc/systemd/system/machine-hosts.service")
-    # TCP, because the kernel refuses TCP connections at once. It rate-limits refusals of UDP.
-    (etc / "resolv.conf").write_text(f"nameserver {gateway}\noptions use-vc timeout:1 attempts:1\n")
+    if (etc / "resolv.conf").is_symlink():
+        (etc / "systemd/resolved.conf.d/machine.conf").write_text(f"[Resolve]\nDNS={gateway}\nFallbackDNS=\nLLMNR=no\n")
+    else:
+        # TCP, because the kernel refuses TCP connections at once. It rate-limits refusals of UDP.
+        (etc / "resolv.conf").write_text(f"nameserver {gateway}\noptions use-vc timeout:1 attempts:1\n")
     _write_sshd_settings(etc, record)
     _write_user(layout, record)
 

@@ -197,12 +197,13 @@ def _remove(layout: Layout) -> None:
 
 def _add(layout: Layout, state: LabState, specs: Sequence[MachineSpec], report: Report) -> None:
     """Boots machines in parallel, because a boot mostly waits."""
-    lower = {arch: ensure_rootfs(report, layout.lab, arch) for arch in sorted({spec.arch for spec in specs})}
+    systems = sorted({(spec.arch, spec.system) for spec in specs})
+    lower = {(arch, system): ensure_rootfs(report, layout.lab, arch, system) for arch, system in systems}
     records = []
     for spec in specs:
         if spec.name in state.machines:
             raise LabError(f"adding machine {spec.name}: lab {layout.lab} already has a machine of that name")
-        record = record_for(spec, state, lower[spec.arch])
+        record = record_for(spec, state, lower[spec.arch, spec.system])
         state.machines[spec.name] = record
         records.append(record)
     save_state(layout, state)
@@ -211,7 +212,10 @@ def _add(layout: Layout, state: LabState, specs: Sequence[MachineSpec], report: 
     began = time.monotonic()
     report(f"booting {len(records)} machines")
     with ThreadPoolExecutor(max_workers=4) as pool:
-        waiting = {pool.submit(create, layout, record, state.network): record for record in records}
+        waiting = {
+            pool.submit(create, layout, record, state.network, spec.firewall): record
+            for spec, record in zip(specs, records, strict=True)
+        }
         try:
             for done in as_completed(waiting):
                 done.result()

@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 from typing import Protocol
 
+from sealab.command import output_tail
 from sealab.errors import LabError
 from sealab.machines import container, network, vm
 from sealab.machines.identity import new_password, read_host_keys
@@ -13,6 +14,7 @@ from sealab.machines.layout import Layout
 from sealab.machines.spec import MachineSpec
 from sealab.machines.ssh import wait_for_sshd
 from sealab.machines.state import LabState, MachineRecord
+from sealab.machines.systems import FIREWALLS
 
 
 class Kind(Protocol):
@@ -68,10 +70,15 @@ def record_for(spec: MachineSpec, state: LabState, lower: Path) -> MachineRecord
     )
 
 
-def create(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) -> None:
-    """Creates a machine's disk and identity, and boots it."""
+def create(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network, firewall: str = "") -> None:
+    """Creates a machine's disk and identity, boots it, and turns its firewall on."""
     kind_of(record).create(layout, record, subnet)
     boot(layout, record, subnet)
+    if firewall:
+        command = FIREWALLS[firewall].format(port=record.port)
+        done = kind_of(record).execute(layout, record, command, input=b"", timeout=300)
+        if done.returncode:
+            raise LabError(f"turning on {firewall} in {record.name}: {output_tail(done)}")
 
 
 def boot(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) -> None:

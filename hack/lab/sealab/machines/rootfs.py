@@ -15,30 +15,36 @@ from sealab import paths
 from sealab.command import MARK, run
 from sealab.errors import LabError
 from sealab.machines.emulation import ensure_emulation
+from sealab.machines.systems import DEFAULT, SYSTEMS
 from sealab.requirements import Report
 
-SUITE = "bookworm"
+SUITE = SYSTEMS[DEFAULT].suite
 SOURCES = paths.SOURCE / "rootfs"
+SYSTEM_SCRIPTS = SOURCES / "systems"
 
 
-def rootfs_key(arch: str = "amd64") -> str:
+def rootfs_key(arch: str = "amd64", system: str = DEFAULT) -> str:
     """Returns a hash of everything that goes into the root file system."""
     digest = hashlib.sha256(f"{SUITE} {'aarch64' if arch == 'arm64' else platform.machine()}".encode())
+    if system != DEFAULT:
+        digest.update(repr(SYSTEMS[system]).encode())
     for file in sorted(SOURCES.rglob("*")):
+        if file.parent == SYSTEM_SCRIPTS and file.name not in SYSTEMS[system].scripts:
+            continue
         if file.is_file() and file.name != "vm-init.sh":  # belongs to the virtual machines' kernel
             digest.update(f"\0{file.relative_to(SOURCES)}\0{file.stat().st_mode & 0o111}\0".encode())
             digest.update(file.read_bytes())
     return digest.hexdigest()[:16]
 
 
-def ensure_rootfs(report: Report, lab: str | None = None, arch: str = "amd64") -> Path:
+def ensure_rootfs(report: Report, lab: str | None = None, arch: str = "amd64", system: str = DEFAULT) -> Path:
     """Returns the shared root file system. The first call builds it in about half a minute, and the one for arm64 in some 10 minutes.
 
     `lab` marks the build's processes, so that taking the lab down also ends an orphaned build.
     """
     if arch == "arm64":
         ensure_emulation(report)  # also for a cached one: each machine's user is created in its root
-    home = paths.CACHE / "rootfs" / rootfs_key(arch)
+    home = paths.CACHE / "rootfs" / rootfs_key(arch, system)
     ready = home / "rootfs"
     if ready.is_dir():
         return ready
@@ -46,22 +52,26 @@ def ensure_rootfs(report: Report, lab: str | None = None, arch: str = "amd64") -
     with (home.parent / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not ready.is_dir():
-            _build(home, ready, report, lab, lock.fileno(), arch)
+            _build(home, ready, report, lab, lock.fileno(), arch, system)
     return ready
 
 
-def _build(home: Path, ready: Path, report: Report, lab: str | None, lock: int, arch: str) -> None:
+def _build(home: Path, ready: Path, report: Report, lab: str | None, lock: int, arch: str, name: str) -> None:
+    system = SYSTEMS[name]
     unfinished = home / "unfinished"
     if unfinished.exists():
         shutil.rmtree(unfinished)
     home.mkdir(exist_ok=True)
-    report(f"building the {arch} machines' root file system (Debian {SUITE}), once")
+    report(f"building the {arch} machines' root file system ({name}), once")
     began = time.monotonic()
-    packages = ",".join((SOURCES / "packages.txt").read_text().split())
+    common = (SOURCES / "packages.txt").read_text().split()
+    packages = ",".join(package for package in (*common, *system.packages) if package not in system.without)
     # A separate mount namespace removes mmdebstrap's mounts even if it is killed.
     argv = ["unshare", "--mount", "mmdebstrap", "--variant=minbase", "--format=directory", f"--include={packages}"]
     argv += ["--architectures=arm64"] if arch == "arm64" else []
-    argv += [f'--customize-hook={shlex.quote(str(SOURCES / "customize.sh"))} "$1"', SUITE, str(unfinished), *mirror_options()]
+    scripts = (SOURCES / "customize.sh", *(SYSTEM_SCRIPTS / script for script in system.scripts))
+    argv += [f'--customize-hook={shlex.quote(str(script))} "$1"' for script in scripts]
+    argv += [system.suite, str(unfinished), *mirror_options()]
     log = home / "build.log"
     with log.open("wb") as output:
         process = subprocess.Popen(

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from sealab.errors import LabError
+from sealab.machines.systems import DEFAULT, FIREWALLS, SYSTEMS
 
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?")
 
@@ -40,6 +41,10 @@ class MachineSpec:
     """32 hex digits. Default: random."""
     address: str = ""
     """Default: the next free address of the lab's network."""
+    system: str = DEFAULT
+    """Its operating system: a key of `SYSTEMS`."""
+    firewall: str = ""
+    """`firewalld` or `ufw`, which then lets in nothing but SSH. The system must have its package."""
 
     kind: Literal["container", "vm"] = "container"
     """`vm` is a qemu virtual machine with its own kernel (IPVS, netem, cgroup v2), about 10 times slower."""
@@ -58,8 +63,21 @@ class MachineSpec:
             raise LabError(f"describing machine {self.name}: address {self.address!r} is not an IPv4 address")
         if self.arch == "arm64" and self.kind != "vm":
             raise LabError(f"describing machine {self.name}: an arm64 machine must be a virtual one (kind vm)")
+        self._check_system()
         if self.disk_gib < 0.1:
             raise LabError(f"describing machine {self.name}: a disk of {self.disk_gib} GiB is too small to boot")
+
+    def _check_system(self) -> None:
+        what = f"describing machine {self.name}"
+        if self.system not in SYSTEMS:
+            raise LabError(f"{what}: system {self.system!r} is not one of {', '.join(SYSTEMS)}")
+        if self.system != DEFAULT and self.kind == "vm":
+            raise LabError(f"{what}: a virtual machine runs {DEFAULT}")
+        if self.firewall and self.firewall not in FIREWALLS:
+            raise LabError(f"{what}: firewall {self.firewall!r} is not one of {', '.join(FIREWALLS)}")
+        having = [name for name, system in SYSTEMS.items() if self.firewall in system.packages]
+        if self.firewall and self.system not in having:
+            raise LabError(f"{what}: {self.system} has no {self.firewall}; choose the system {' or '.join(having)}")
 
 
 def _is_address(text: str) -> bool:
