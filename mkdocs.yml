@@ -39,6 +39,7 @@ nav:
   - Troubleshooting: troubleshooting.md
   - Runbooks: runbooks.md
 - Images:
+  - Hosts: hosts.md
   - Cluster images: images.md
   - Making a cluster image: making-images.md
 - Reference:

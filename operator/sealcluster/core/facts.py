@@ -166,6 +166,10 @@ class HostFacts:
     """Of the unanswered pairs, those where only nothing listens: the machine refused the connection. A firewall drops it or reports no route."""
     nameservers: tuple[str, ...] = ()
     """IPv4 addresses of the DNS resolvers, including those behind systemd-resolved."""
+    firewalls: tuple[str, ...] = ()
+    """Those of ``firewalld`` and ``ufw`` that are on."""
+    firewall_intact: bool = False
+    """True if our rules in them are as we wrote them last."""
     reboot_required: bool = False
     """True if the operating system asks for a reboot. Only observed on request."""
     shutdown_blocked: bool = False

@@ -8,6 +8,7 @@ from functools import cached_property
 
 from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.container_images import registry_content
+from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, NodeFacts
 from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.plan import Action, Failure, Problem
@@ -256,6 +257,17 @@ class ClusterView:
     def leaving(self) -> tuple[HostView, ...]:
         """Hosts of ours that must leave, for good or to join again with another role."""
         return tuple(h for h in self.hosts.values() if h.leaving)
+
+    @cached_property
+    def node_addresses(self) -> tuple[str, ...]:
+        """Addresses inside the cluster of all hosts, also of those that are not claimed or not released yet. Sorted."""
+        recorded = (h.entry.node_ip for h in self.hosts.values() if h.entry is not None)
+        return tuple(sorted({*(h.node_ip for h in self.hosts.values()), *recorded} - {""}))
+
+    @cached_property
+    def node_addresses_digest(self) -> str:
+        """Identity of these addresses. Each of thousands of hosts is compared with it."""
+        return digest(*self.node_addresses)
 
     @cached_property
     def registry_hosts(self) -> tuple[HostView, ...]:

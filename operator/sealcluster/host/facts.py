@@ -96,6 +96,8 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         unanswered=frozenset(query.probe) - answers,
         refused=refused & frozenset(query.probe),
         nameservers=linux.nameservers(lines("resolv")),
+        firewalls=tuple(name for name in ("firewalld", "ufw") if name in raw),
+        firewall_intact="firewall-intact" in raw,
         reboot_required=bool(lines("reboot")),
         shutdown_blocked="shutdown-blocked" in raw,
         directories_missing=frozenset(lines("directories-missing")) & frozenset(query.directories),

@@ -16,6 +16,7 @@ from sealcluster.phases.distribute_rootfs import DistributeRootfs
 from sealcluster.phases.drift_repair import DriftRepair
 from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.phases.etcd_snapshots import EtcdSnapshots
+from sealcluster.phases.firewall import Firewall
 from sealcluster.phases.hosts_file import HostsFile
 from sealcluster.phases.init_control_plane import InitControlPlane
 from sealcluster.phases.join_control_plane import JoinControlPlane
@@ -40,6 +41,7 @@ PHASES: tuple[Phase, ...] = (
     PullImages(),
     CertificateAuthorities(),
     Claim(),
+    Firewall(),
     DistributeRootfs(),
     DistributeRegistry(),
     HostsFile(),

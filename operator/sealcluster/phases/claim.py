@@ -15,6 +15,7 @@ from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.environment import host_env
+from sealcluster.rules.firewall import before_new_hosts
 from sealcluster.rules.preflight import excluded, preflight
 
 CLAIM = ActionType("claim", "claim")
@@ -32,6 +33,7 @@ class Claim(Phase):
         """Reachable hosts that passed preflight and are not ours yet, and entries of the inventory that are out of date."""
         free = [h.name for h in view.desired if h.facts is not None and not self._claimed(view, h)]
         out = excluded(preflight(view), free) if free else frozenset()
+        firewalls = before_new_hosts(view) if free else ""
         actions = []
         done = 0
         for host in view.desired:
@@ -42,7 +44,7 @@ class Claim(Phase):
                 if view.images_for(host) and host.entry != _current(view, host):
                     actions.append(Action(self.name, UPDATE, host.name, "how to reach or clean it has changed"))
             elif host.name not in out:
-                waiting_for = "" if view.images_for(host) else "the cluster images"
+                waiting_for = firewalls if view.images_for(host) else "the cluster images"
                 actions.append(Action(self.name, CLAIM, host.name, "it belongs to no cluster", waiting_for))
         return PhasePlan(tuple(actions), done=done, total=len(view.desired))
 

@@ -34,6 +34,7 @@ from sealcluster.rules.distribute_rootfs import (
     rootfs_ready,
 )
 from sealcluster.rules.environment import REGISTRY_USER
+from sealcluster.rules.firewall import after_opening
 from sealcluster.rules.rootfs_files import rootfs_files
 
 SEND = ActionType("send", "send the root file system")
@@ -66,7 +67,7 @@ class DistributeRootfs(Phase):
         for host in unfinished:
             place = places.get(host.name)
             actions.append(self._exchange(view, host, sources(ring, place)) if place else self._action(view, host))
-        return PhasePlan(tuple(actions), done=len(claimed) - len(unfinished), total=len(view.desired))
+        return PhasePlan(after_opening(view, actions), done=len(claimed) - len(unfinished), total=len(view.desired))
 
     def _action(self, view: ClusterView, host: HostView) -> Action:
         if parts_present(view, host):

@@ -6,7 +6,7 @@ from sealcluster.core import paths
 from sealcluster.core.ops import Job, RunScript
 from sealcluster.core.updates import FILES, INIT_SCRIPT
 from sealcluster.core.view import ClusterView, HostView
-from sealcluster.rules.environment import host_env
+from sealcluster.rules.environment import host_env, network_env
 
 CHECK, INIT_CRI, INIT = "check", "init-cri", INIT_SCRIPT
 """Names of the images' scripts, and of the journal steps that they run as."""
@@ -29,7 +29,7 @@ def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = F
     op = RunScript(
         f"{paths.rootfs(view.name)}/scripts",
         revision.scripts.get(name, f"{name}.sh"),
-        host_env(view, host),
+        network_env(view) | host_env(view, host),
         joined=joined,
         hardened=joined and view.state.hardened,
         ports=reserved_ports(view),

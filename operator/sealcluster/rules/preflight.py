@@ -20,6 +20,8 @@ from sealcluster.core.view import MAX_SKEW, ClusterView, HostView
 from sealcluster.render.kubeadm.documents import parse_documents
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
+from sealcluster.rules.commands import how_to_install, needed_commands
+from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
 from sealcluster.rules.preflight_needs import LATER_NEEDS
 
@@ -35,7 +37,6 @@ MIN_FREE_MIB = 2048
 ETCD_PORTS = (2379, 2380)
 CGROUP_V2_SINCE = 35
 """Kubernetes minor from which kubelet refuses cgroup v1, unless its configuration has ``failCgroupV1: false``."""
-NEEDED_TOOLS = frozenset(("bash", "tar", "gzip", "sha256sum", "flock", "awk", "sed", "grep", "find", "xargs", "cmp"))
 
 
 def preflight(view: ClusterView) -> tuple[Check, ...]:
@@ -177,10 +178,10 @@ def _system(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Che
         host.name, "systemd", ok=facts.systemd >= 236, value=str(facts.systemd), limit="236",
         message="systemd 236 or newer must run the machine", remedy="use a distribution with systemd",
     )  # fmt: skip
-    missing = sorted(facts.tools_missing & NEEDED_TOOLS)
+    missing = sorted(facts.tools_missing & needed_commands(view.desired_images(host))) if facts.tools_missing else []
     yield Check(
         host.name, "tools", ok=not missing, value=" ".join(missing), message=f"commands are missing: {', '.join(missing)}",
-        remedy="install them with the distribution's package manager",
+        remedy=how_to_install(missing) if missing else "",
     )  # fmt: skip
     yield Check(
         host.name, "kernel-modules", ok=not facts.modules_missing, level=WARNING, value=" ".join(sorted(facts.modules_missing)),
@@ -304,14 +305,16 @@ def closed_ports(view: ClusterView, host: HostView) -> dict[str, list[str]]:
     """Addresses with ports to which a host could not connect, by its name: from this host, which wants to join, to the serving ones, and back.
 
     The serving hosts listen, so they must accept. On this host nothing listens yet, so it must refuse.
+    Firewalls that we are about to open do not count.
     """
     if host.facts is None or view.joined(host):
         return {}
     serving = [h for h in view.serving_control_plane if h.name in view.cluster.ready_control_plane]
-    addresses = {h.node_ip for h in serving}
+    addresses = {h.node_ip for h in serving if not opening(view, h)}
     closed = {host.name: {pair for pair in host.facts.unanswered if pair[0] in addresses}}
     needed = {(host.node_ip, port) for port in member_ports(view.spec, control_plane=host.is_control_plane)}
-    closed |= {h.name: needed & h.facts.unanswered - h.facts.refused for h in serving if h.facts is not None}
+    if not opening(view, host):
+        closed |= {h.name: needed & h.facts.unanswered - h.facts.refused for h in serving if h.facts is not None}
     return {name: [f"{address}:{port}" for address, port in sorted(pairs)] for name, pairs in closed.items() if pairs}
 
 

@@ -12,6 +12,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.check import ERROR, WARNING, Check
+from sealcluster.rules.commands import how_to_install
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
 from sealcluster.rules.load_balancer import HAPROXY, balancer
@@ -40,7 +41,7 @@ def _kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Itera
         yield Check(
             host.name, "kubeadm-tools", ok=False, level=ERROR if images else WARNING, value=" ".join(missing),
             message=f"{kubeadm} needs commands that are missing: {', '.join(missing)}",
-            remedy="install them with the distribution's package manager",
+            remedy=how_to_install(missing),
         )  # fmt: skip
 
 

@@ -140,7 +140,7 @@ def _source(run: Execution, offer: OfferParts, address: str) -> Machine | None:
     source = network.target(run.machine, address) if address else None
     if source is None or source.offers is None or source.offered_port(run.now) != offer.port or source.offers.token != offer.token:
         return None
-    if offer.port in network.closed_ports:
+    if network.closes(run.machine, source, offer.port):
         return None
     source.offers.until = run.now + UNASKED
     return source
@@ -152,6 +152,8 @@ def _registry(run: Execution, name: str, port: int, username: str, password: str
     server: Machine | None = network.target(run.machine, address) if address is not None else None
     if server is None or not server.units.active("registry") or port != server.registry.port:
         raise Failed(1, f"wget: can't connect to remote host ({name}:{port}): Connection refused")
+    if server is not run.machine and not server.admits(run.machine.address, port):
+        raise Failed(1, f"wget: can't connect to remote host ({name}:{port}): No route to host")
     if not server.registry.admits(username, password):
         raise Failed(1, "wget: server returned error: HTTP/1.1 401 Unauthorized")
     return server.registry.served() or Tree()

@@ -82,7 +82,7 @@ class ControlPlanes:
         seen = 0
         for voter in voters:
             other = self.network.named.get(voter.machine)
-            if other is not None and self.network.reaches(machine, other) and self.etcd_runs(other, voter, now):
+            if other is not None and self._peers(machine, other) and self.etcd_runs(other, voter, now):
                 seen += 1
         return seen > len(voters) // 2
 
@@ -157,11 +157,14 @@ class ControlPlanes:
         ports.update(int(port) for text in self._load_balancers(machine, now) for port in _HAPROXY_PORT.findall(text))
         return frozenset(ports)
 
+    def _peers(self, machine: Machine, other: Machine) -> bool:
+        return self.network.reaches(machine, other) and (other is machine or other.admits(machine.address))
+
     def connects(self, machine: Machine, address: str, port: int, now: float) -> bool:
         """True if a TCP connection from this machine to that address would be accepted."""
         target = self.network.target(machine, address)
         if target is not None:
-            return port in self.listening(target, now) and (target is machine or port not in self.network.closed_ports)
+            return port in self.listening(target, now) and not self.network.closes(machine, target, port)
         kube = self.of(machine)
         return kube is not None and self._api_at_address(machine, address, port, kube, now)
 
@@ -170,7 +173,7 @@ class ControlPlanes:
         target = self.network.target(machine, address)
         if target is None:
             return not self.connects(machine, address, port, now)
-        return target is not machine and port in self.network.closed_ports
+        return self.network.closes(machine, target, port)
 
     # --- Nodes -------------------------------------------------------------------------------------------------
     def sync_nodes(self, kube: ModelKube, now: float) -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sealcluster.core.facts import Disk, JournalEntry, ManagedFile, Owner, Snapshot, StaticPod
+from sealcluster.core.ops import OpenFirewall
 from sealcluster.core.ports import Credentials
 from simulator.model import etc_hosts
 from simulator.model.files import FileSystem
@@ -115,6 +116,10 @@ class Machine:
     installing: bool = False
     """True: a package manager installs packages and blocks the shutdown."""
 
+    firewall: str = ""
+    """`firewalld` or `ufw`. It lets in nothing but SSH and what `firewall_rules` allow."""
+    firewall_rules: OpenFirewall | None = None
+
     powered: bool = True
     boots: int = 1
     era: int = 0
@@ -189,6 +194,11 @@ class Machine:
         self.host_keys += 1
         blob = b"\0\0\0\x0bssh-ed25519\0\0\0 " + hashlib.sha256(f"{self.machine_id} {self.host_keys}".encode()).digest()
         self.host_key = f"ssh-ed25519 {base64.b64encode(blob).decode()}"
+
+    def admits(self, address: str, port: int = 0) -> bool:
+        """True if the firewall lets this address in: at this port, or without one at every port."""
+        rules = self.firewall_rules
+        return not self.firewall or (rules is not None and (address in rules.addresses or 0 < port == rules.port))
 
     def reset_hosts(self) -> None:
         """Write /etc/hosts as on a new machine."""
@@ -268,7 +278,7 @@ class Machine:
         self.unflushed.clear()
         self.owner, self.fence = None, 0
         self.snapshots, self.aside = (), {}
-        self.offers = None
+        self.offers = self.firewall_rules = None
         self.era += 1
 
     def reinstall(self) -> None:

@@ -76,6 +76,10 @@ class Network:
             return False
         return frozenset((source.name, target.name)) not in self.partitions
 
+    def closes(self, source: Machine, target: Machine, port: int) -> bool:
+        """True if a firewall between the machines or on the target drops such a connection."""
+        return source is not target and (port in self.closed_ports or not target.admits(source.address, port))
+
     def resolve(self, machine: Machine, name: str) -> str | None:
         """Resolve a name with this machine's /etc/hosts."""
         try:

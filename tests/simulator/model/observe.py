@@ -69,6 +69,8 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         unanswered=frozenset((a, p) for a, p in query.probe if not world.control_planes.connects(machine, a, p, now)),
         refused=frozenset((a, p) for a, p in query.probe if _refuses(world, machine, a, p)),
         nameservers=hardware.nameservers,
+        firewalls=(machine.firewall,) if machine.firewall else (),
+        firewall_intact=machine.firewall_rules is not None,
         reboot_required=query.reboot and machine.files.exists(REBOOT_REQUIRED),
         shutdown_blocked=query.reboot and machine.installing,
         directories_missing=frozenset(path for path in query.directories if not machine.files.exists(path)),

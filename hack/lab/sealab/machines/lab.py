@@ -213,8 +213,7 @@ def _add(layout: Layout, state: LabState, specs: Sequence[MachineSpec], report: 
     report(f"booting {len(records)} machines")
     with ThreadPoolExecutor(max_workers=4) as pool:
         waiting = {
-            pool.submit(create, layout, record, state.network, spec.firewall): record
-            for spec, record in zip(specs, records, strict=True)
+            pool.submit(create, layout, record, state.network, spec.firewall): record for spec, record in zip(specs, records, strict=True)
         }
         try:
             for done in as_completed(waiting):

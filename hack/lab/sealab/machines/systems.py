@@ -24,9 +24,7 @@ SYSTEMS = {
         without=("conntrack", "curl", "ethtool", "ipset", "iptables", "nftables", "python3-minimal", "socat"),
         scripts=("without-tar.sh",),
     ),
-    "debian-13": System(
-        "trixie", ("firewalld", "ufw", "network-manager"), scripts=("firewalls-off.sh", "network-manager.sh")
-    ),
+    "debian-13": System("trixie", ("firewalld", "ufw", "network-manager"), scripts=("firewalls-off.sh", "network-manager.sh")),
     # What Ubuntu 26.04 has: sudo and coreutils in Rust, ufw and systemd-resolved.
     "debian-13-rust": System(
         "trixie",
@@ -36,8 +34,7 @@ SYSTEMS = {
 }
 
 FIREWALLS = {
-    "firewalld": "firewall-offline-cmd -q --add-port={port}/tcp && systemctl enable -q --now firewalld"
-    " && firewall-cmd -q --state",
+    "firewalld": "firewall-offline-cmd -q --add-port={port}/tcp && systemctl enable -q --now firewalld && firewall-cmd -q --state",
     "ufw": "ufw allow {port}/tcp && systemctl enable -q --now ufw && ufw --force enable",
 }
 """Commands with which an administrator turns each firewall on, with the port of sshd open."""

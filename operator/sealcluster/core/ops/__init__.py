@@ -8,6 +8,7 @@ from sealcluster.core.ops.certificates import *
 from sealcluster.core.ops.content import *
 from sealcluster.core.ops.declaration import *
 from sealcluster.core.ops.etcd import *
+from sealcluster.core.ops.firewall import *
 from sealcluster.core.ops.hosts import *
 from sealcluster.core.ops.inputs import *
 from sealcluster.core.ops.jobs import *

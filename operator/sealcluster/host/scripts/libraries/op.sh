@@ -4,6 +4,13 @@
 # 77 the host belongs to another cluster.
 umask 022
 
+# With a proxy for the whole host, kubeadm and kubectl must still reach the cluster directly. Built-in images write this file.
+bypass_proxy() {
+	# shellcheck source=/dev/null
+	[ ! -r "$1/etc/profile.d/zz-kubernetes-no-proxy.sh" ] || . "$1/etc/profile.d/zz-kubernetes-no-proxy.sh"
+}
+bypass_proxy "$R"
+
 fail() {
 	printf '%s\n' "$1" >&2
 	exit "${2:-1}"
@@ -82,9 +89,10 @@ delete_parts() {
 # in_env <file> <directory>: runs the file with bash in that directory, with the exports of in/env. These may overwrite any variable, so the
 # function uses none of its own after loading them.
 in_env() (
-	set -- "$1" "$2" "$d/in/env"
+	set -- "$1" "$2" "$d/in/env" "$R"
 	export KUBECONFIG="$R/etc/kubernetes/admin.conf"
 	. "$3"
+	bypass_proxy "$4"
 	cd "$2" || exit 66
 	exec bash "$1" </dev/null
 )

@@ -1,5 +1,5 @@
 # Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
-# Uses: kubeadm removal network hosts ports picture
+# Uses: kubeadm removal network hosts ports picture firewall
 # Inputs: root hosts_names vip_routes subnets in/commands in/env
 
 # Stop other jobs: their results are no longer needed. Jobs refuse `systemctl stop`.
@@ -78,6 +78,8 @@ fi
 
 clean_network
 systemctl stop kubepods.slice 2>/dev/null
+
+remove_firewall_rules || report_leftover "rules in the firewall"
 
 : >in/block
 write_hosts "$hosts_names" "$S/hosts.claimed" || report_leftover /etc/hosts

@@ -1,5 +1,5 @@
 # Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
-# Uses: base etcd shutdown
+# Uses: base etcd shutdown firewall_state
 # Inputs: R N UNITS FILES DIRECTORIES PROBE PORTS TOOLS MODULES WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 section date
 date +%s.%N
@@ -28,6 +28,9 @@ if [ -d "$R/run/systemd/system" ]; then
 	systemctl --version 2>/dev/null
 fi
 if [ -e "$R/proc/net/ip_vs" ] || modprobe -n -q ip_vs 2>/dev/null; then section ipvs; fi
+if firewalld_on; then section firewalld; fi
+if ufw_on; then section ufw; fi
+if [ -e "$S/firewall" ] && stored_rules | cmp -s - "$S/firewall"; then section firewall-intact; fi
 section disks
 df -P -k "${R:-/}" "$R/var/lib" 2>/dev/null
 section addresses

@@ -11,7 +11,7 @@ labels:
   # The scripts leave firewalld and ufw on, so SealCluster opens them for the cluster.
   sealcluster.io/firewall: "true"
   # Preflight refuses hosts that lack one of these.
-  sealcluster.io/commands: ip iptables losetup modprobe mount
+  sealcluster.io/commands: ip iptables modprobe
 env:
   criData: /var/lib/containerd
   criSnapshotter: auto

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# clean.sh: removes the kubelet and everything else of Kubernetes, with or without a prior `kubeadm reset`. Idempotent.
+# clean.sh: undoes init.sh, with or without a prior `kubeadm reset`. Idempotent.
+# SealCluster itself removes the data of kubelet and etcd: their folders may be links, or hold data of others.
 . ./common.sh
 
 take_over
@@ -11,7 +12,6 @@ if [ -S /run/containerd/containerd.sock ] && [ -x /usr/bin/crictl ]; then
   /usr/bin/crictl -t 60s rmp -a -f || log "some pods remain; clean-cri.sh removes them"
 fi
 unmount_below /var/lib/kubelet/
-rm -rf /var/lib/kubelet /etc/kubernetes /var/lib/etcd /var/log/pods /var/log/containers /var/log/kubernetes
 restore_swap
 uninstall kubelet
 reload_network_manager

@@ -1,0 +1,28 @@
+"""The operation on a host's firewall."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sealcluster.core.ops.declaration import Op, operation
+from sealcluster.core.ops.inputs import Inputs, word
+
+
+@operation(script="op_open_firewall", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class OpenFirewall(Op):
+    """Make these our rules in firewalld and ufw, whichever is on: now, and after a reload or a reboot.
+
+    `CleanHost` removes them.
+    """
+
+    addresses: tuple[str, ...]
+    """Hosts that may connect to every port."""
+    pod_subnet: str
+    """May do the same, and is forwarded."""
+    port: int = 0
+    """A TCP port that is open to everybody; 0: none."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"pods": word(self.pod_subnet), "port": self.port or ""})
+        return inputs.put("in/addresses", "".join(f"{word(address)}\n" for address in self.addresses))

@@ -1,0 +1,42 @@
+# Changes our rules in firewalld and ufw. The rules of other people stay as they are.
+# Uses: firewall_state
+
+# ufw_rules <file>: makes the lines of the file, such as `allow from 10.0.0.1`, our rules. It adds before it deletes.
+ufw_rules() {
+	ufw show added >in/ufw.added || return 1
+	sed -n "s/^ufw \(.*\) comment 'sealcluster'\$/\1/p" in/ufw.added >in/ufw.ours &&
+		sed -n -E "s/ comment '.*//; s/ (deny|reject|limit) / allow /; s/^ufw //p" in/ufw.added >in/ufw.all || return 1
+	# ufw would overwrite somebody else's rule for the same traffic. That one stays, also if it denies.
+	grep -v -x -F -f in/ufw.all "$1" | while read -r rule; do
+		# Rules for the cluster's own traffic come first, so that no rule that denies a port splits the cluster.
+		case $rule in
+		route\ *) rule="route prepend ${rule#route }" ;;
+		*\ from\ *) rule="prepend $rule" ;;
+		esac
+		# shellcheck disable=SC2086 # the rule is words
+		ufw $rule comment sealcluster </dev/null || exit 1
+	done || return 1
+	grep -v -x -F -f "$1" in/ufw.ours | while read -r rule; do
+		case $rule in
+		route\ *) rule="route delete ${rule#route }" ;;
+		*) rule="delete $rule" ;;
+		esac
+		# shellcheck disable=SC2086 # the rule is words
+		ufw $rule </dev/null || exit 1
+	done
+}
+
+# Removes all our rules. Fails if one is left.
+remove_firewall_rules() {
+	if command -v ufw >/dev/null 2>&1 && stored_rules | grep -q '^### tuple'; then
+		: >in/ufw.none && ufw_rules in/ufw.none
+	fi
+	if [ -e "$firewalld_ipset" ] || [ -e "$S/firewalld" ]; then
+		# The policies go first: without the set that they name, firewalld would not start.
+		for file in "$firewalld_input" "$firewalld_forward" "$firewalld_ipset"; do
+			rm -f "$file" "$file.old"
+		done
+		! firewalld_on || firewall-cmd -q --reload || return 1
+	fi
+	[ -z "$(stored_rules)" ]
+}

@@ -1,0 +1,24 @@
+# Reads the state of firewalld and ufw, and of our rules in them.
+firewalld_ipset=$R/etc/firewalld/ipsets/sealcluster.xml
+firewalld_input=$R/etc/firewalld/policies/sealcluster.xml
+firewalld_forward=$R/etc/firewalld/policies/sealcluster-pods.xml
+
+# A firewalld that is about to start counts too: its files are what matters.
+firewalld_on() {
+	[ -d "$R/etc/firewalld" ] || return 1
+	case $(systemctl is-active firewalld.service 2>/dev/null) in
+	active | activating | reloading) return 0 ;;
+	esac
+	return 1
+}
+
+ufw_on() {
+	[ -e "$R/etc/ufw/ufw.conf" ] && command -v ufw >/dev/null 2>&1 && grep -q -i -E "^ENABLED=[\"']?yes" "$R/etc/ufw/ufw.conf"
+}
+
+# Prints our rules as the firewalls store them. ufw writes the comment of a rule in hexadecimal: this is "sealcluster".
+stored_rules() {
+	cat "$firewalld_ipset" "$firewalld_input" "$firewalld_forward" 2>/dev/null
+	grep -s -h ' comment=7365616c636c7573746572$' "$R/etc/ufw/user.rules"
+	return 0
+}
