@@ -39,5 +39,8 @@ def needed_commands(images: Sequence[ImageInfo]) -> frozenset[str]:
 def how_to_install(commands: Iterable[str]) -> str:
     """The remedy for a host that lacks these commands."""
     packages = [_PACKAGES.get(command, (command, command)) for command in commands]
+    remedy = "install them with the distribution's package manager"
+    if not packages:
+        return remedy
     debian, red_hat = (" ".join(sorted({pair[column] for pair in packages})) for column in (0, 1))
-    return f"install their packages: apt-get install {debian} (Debian, Ubuntu), or dnf install {red_hat} (Red Hat)"
+    return f"{remedy}: apt-get install {debian} (Debian, Ubuntu), or dnf install {red_hat} (Red Hat)"

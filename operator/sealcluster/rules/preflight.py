@@ -181,7 +181,7 @@ def _system(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Che
     missing = sorted(facts.tools_missing & needed_commands(view.desired_images(host))) if facts.tools_missing else []
     yield Check(
         host.name, "tools", ok=not missing, value=" ".join(missing), message=f"commands are missing: {', '.join(missing)}",
-        remedy=how_to_install(missing) if missing else "",
+        remedy=how_to_install(missing),
     )  # fmt: skip
     yield Check(
         host.name, "kernel-modules", ok=not facts.modules_missing, level=WARNING, value=" ".join(sorted(facts.modules_missing)),

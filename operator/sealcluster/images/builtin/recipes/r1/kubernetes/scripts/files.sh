@@ -52,7 +52,7 @@ make_folder() {
 put() {
   local part=$1 source=$2 target=$3 mode=$4 original=$STATE/originals$3
   make_folder "${target%/*}"
-  if ! listed "$part" "$target"; then
+  if ! listed "$part" "$target" || updated "$target"; then
     if [ -e "$target" ] || [ -L "$target" ]; then
       mkdir -p "${original%/*}"
       cp -a "$target" "$original"
@@ -60,9 +60,18 @@ put() {
     fi
     list "$part" "$target"
   fi
+  rm -f "$original.stamp"
   install -m "$mode" "$source" "$target.sealcluster"
   mv -f "$target.sealcluster" "$target"
   relabel "$target"
+  if [ "$mode" = 0755 ] && [ -e "$original" ]; then stamp "$target" >"$original.stamp"; fi
+}
+
+stamp() { stat -c '%s %Y' "$1"; }
+
+# updated FILE: succeeds if the package of a program that we replaced has installed it again. That one is the original now.
+updated() {
+  [ -s "$STATE/originals$1.stamp" ] && [ -e "$1" ] && [ "$(stamp "$1")" != "$(<"$STATE/originals$1.stamp")" ]
 }
 
 # put_text PART TARGET MODE: the same for standard input.
@@ -90,6 +99,7 @@ uninstall() {
   local file folder
   installed "$1" || return 0
   while read -r file; do
+    if updated "$file"; then continue; fi
     rm -f "$file" "$file.sealcluster"
     if [ -e "$STATE/originals$file" ] || [ -L "$STATE/originals$file" ]; then
       cp -a "$STATE/originals$file" "$file"

@@ -1,0 +1,140 @@
+"""The scripts of the built-in Kubernetes image on a lab machine, with stand-ins for the programs that they install."""
+
+import shlex
+import shutil
+from pathlib import Path
+
+import pytest
+import yaml
+
+import sealcluster
+from labkit.cleanliness import Intended, assert_clean, picture
+from sealcluster.render.gotemplate.template import render
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
+
+IMAGE = Path(sealcluster.__file__).parent / "images/builtin/recipes/r1/kubernetes"
+SETTINGS = yaml.safe_load((IMAGE / "image.yaml").read_text())
+ROOT = "/var/tmp/rootfs"
+
+CONTAINERD = """#!/usr/bin/python3
+import os, signal, socket, sys
+if sys.argv[1:] == ["--version"]:
+    sys.exit(print("containerd github.com/containerd/containerd/v2 v2.3.7"))
+socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", os.environ["NOTIFY_SOCKET"])
+signal.pause()
+"""
+PROGRAMS = ("bin/crictl", "bin/kubeadm", "bin/kubectl", "bin/kubelet", "cri/bin/runc", "cni/bin/bridge", "helm/helm")
+
+OWN_KERNEL = """
+mount -t tmpfs none /proc/sys
+mkdir -p /proc/sys/vm /proc/sys/fs/inotify /var/tmp/tools
+echo 1048576 >/proc/sys/vm/max_map_count
+echo 128 >/proc/sys/fs/inotify/max_user_instances
+printf 'Filename Type\\n/swap.img file\\n' >/var/tmp/swaps
+mount --bind /var/tmp/swaps /proc/swaps
+for tool in swapon swapoff; do
+    printf '#!/bin/sh\\necho %s "$@" >>/var/tmp/swap.log\\n' $tool >/var/tmp/tools/$tool
+    chmod +x /var/tmp/tools/$tool
+done
+PATH=/var/tmp/tools:$PATH
+"""
+"""Stands in for the sysctls and the swap of a real machine. Those of this computer must not change."""
+
+OURS = Intended("files /var/lib/sealcluster*", "SealCluster removes its own folder after the scripts have run")
+
+
+class Host:
+    def __init__(self, machine):
+        self.machine = machine
+        self.root = machine.rootfs / ROOT.lstrip("/")
+        self.env = {**SETTINGS["env"], "sandboxImage": "pause:3.10.1", "SEALOS_SYS_RUN_MODE": "master"}
+        shutil.rmtree(self.root, ignore_errors=True)
+        shutil.copytree(IMAGE, self.root)
+        for template in self.root.rglob("*.tmpl"):
+            template.with_suffix("").write_text(render(template.read_text(), self.env, name=template.name))
+        for path, text in {**dict.fromkeys(PROGRAMS, "#!/bin/sh\n"), "cri/bin/containerd": CONTAINERD}.items():
+            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / path).write_text(text)
+            (self.root / path).chmod(0o755)
+
+    def run(self, command):
+        return self.machine.exec(command).stdout.decode()
+
+    def script(self, label, setup="", after="", check=True, **env):
+        """Runs the script that a label names, in a mount namespace of its own."""
+        exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in (self.env | env).items())
+        text = f"set -e\n{setup}\n{exports}cd {ROOT}/scripts\nbash {SETTINGS['labels'][label]} || exit\n{after}"
+        return self.machine.exec(f"unshare --mount bash -c {shlex.quote(text)}", check=check, timeout=300)
+
+
+@pytest.fixture(scope="module")
+def machine(module_machines):
+    return module_machines(1).machines["m1"]
+
+
+@pytest.fixture
+def host(machine):
+    made = Host(machine)
+    yield made
+    made.script("clean", setup=OWN_KERNEL)
+    made.run("rm -rf /var/lib/sealcluster")
+
+
+def test_a_host_gets_its_own_programs_back_with_their_updates(host):
+    host.run(
+        "echo own >/usr/bin/kubectl; echo old >/usr/bin/runc; echo own >/usr/local/bin/helm; chmod +x /usr/local/bin/helm /usr/bin/runc"
+    )
+    before = picture(host.machine)
+    host.script("check")
+    host.script("init")
+    assert host.run("cat /usr/bin/kubectl; ls /usr/bin/helm || true") == "#!/bin/sh\n"
+    host.run("echo 'the package of the distribution, updated' >/usr/bin/runc")
+    host.script("init")
+    assert host.run("cat /usr/bin/runc") == "#!/bin/sh\n"
+    host.script("clean")
+    assert "updated" in host.run("cat /usr/bin/runc; echo old >/usr/bin/runc")
+    kernel = Intended("settings net.*", "SealCluster restores the kernel's settings")
+    assert_clean({"m1": before}, {"m1": picture(host.machine)}, OURS, kernel)
+    host.run("rm /usr/bin/kubectl /usr/bin/runc /usr/local/bin/helm")
+
+
+def test_a_machine_with_its_own_kernel_gets_higher_limits_and_no_swap(host):
+    limits = "cat /proc/sys/vm/max_map_count /proc/sys/fs/inotify/max_user_instances"
+    done = host.script("init", setup=OWN_KERNEL, after=limits, sharedKernel="false")
+    assert done.stdout.split()[-2:] == [b"1048576", b"8192"]
+    assert "restrict_oom_score_adj = false" in host.run("cat /etc/containerd/config.toml")
+    host.script("clean", setup=OWN_KERNEL)
+    assert host.run("cat /var/tmp/swap.log; rm /var/tmp/swap.log") == "swapoff -a\nswapon /swap.img\n"
+
+
+def test_a_container_leaves_the_shared_kernel_alone(host):
+    host.script("init", setup=OWN_KERNEL)
+    assert "restrict_oom_score_adj = true" in host.run("cat /etc/containerd/config.toml")
+    settings = host.run("cat /etc/sysctl.d/99-kubernetes.conf /var/tmp/swap.log || true").splitlines()
+    assert settings == ["net.ipv4.ip_forward = 1", "net.bridge.bridge-nf-call-iptables = 1"]
+
+
+def test_the_files_of_an_earlier_image_are_replaced_for_good(host):
+    earlier = "/usr/bin/kubelet-pre-start.sh /usr/bin/kubelet /usr/bin/conntrack /etc/containerd/config.toml"
+    host.run(f"mkdir /etc/containerd && touch {earlier}")
+    host.script("init")
+    assert "imports" in host.run("cat /etc/containerd/config.toml")
+    host.script("clean")
+    assert host.run(f"ls -d {earlier} /etc/containerd || true") == ""
+
+
+def test_a_containerd_of_somebody_else_is_refused_and_survives_the_cleaning(host):
+    host.run("systemd-run --unit=containerd sleep infinity && mkdir /var/lib/containerd && touch /var/lib/containerd/theirs")
+    refused = host.script("check", check=False)
+    assert refused.returncode == 1
+    assert b"another containerd runs on this machine" in refused.stderr
+    host.script("clean")
+    host.run("systemctl is-active containerd && systemctl stop containerd && rm /var/lib/containerd/theirs")
+    host.run("rmdir /var/lib/containerd")
+
+
+def test_a_misspelt_value_of_a_variable_is_refused(host):
+    refused = host.script("check", check=False, disableSwap="yes")
+    assert refused.returncode == 1
+    assert b"env disableSwap is 'yes'; set it to auto, true or false" in refused.stderr
