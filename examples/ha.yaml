@@ -1,4 +1,4 @@
-# Three control-plane hosts and two workers on lab machines (make demo): 10.66.0.11 to 10.66.0.15. The cluster images are in the lab's registry.
+# Three control-plane hosts and two workers on lab machines (make demo): 10.66.0.11 to 10.66.0.15. The image hello is in the lab's registry.
 # The Secret `lab-ssh` holds the lab's SSH key: kubectl create secret generic lab-ssh --from-file=ssh-privatekey=…
 apiVersion: sealcluster.io/v1alpha1
 kind: SealCluster
@@ -6,8 +6,8 @@ metadata:
   name: ha
 spec:
   images:
-  - {name: kubernetes, ref: "10.66.0.1:5080/kubernetes:v1.34.3"}
-  - {name: lab-cni, ref: "10.66.0.1:5080/lab-cni:v1"}
+  - {name: kubernetes, ref: "kubernetes:v1.34.3"}
+  - {name: flannel, ref: "flannel:v0.28.11"}
   - {name: hello, ref: "10.66.0.1:5080/hello:v1"}
   ssh:
     user: root

@@ -5,8 +5,8 @@ metadata:
   name: single
 spec:
   images:
-  - {name: kubernetes, ref: "10.66.0.1:5080/kubernetes:v1.34.3"}
-  - {name: lab-cni, ref: "10.66.0.1:5080/lab-cni:v1"}
+  - {name: kubernetes, ref: "kubernetes:v1.34.3"}
+  - {name: flannel, ref: "flannel:v0.28.11"}
   - {name: hello, ref: "10.66.0.1:5080/hello:v1"}
   ssh:
     credentialsSecretRef: {name: lab-ssh}

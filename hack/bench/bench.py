@@ -219,8 +219,8 @@ def _document(lab: Lab, registry: Registry, masters: int, workers: int) -> dict[
     document: dict[str, Any] = yaml.safe_load((ROOT / "examples" / "ha.yaml").read_text())
     rows = [(n, "control-plane") for n in names(masters, workers)[0]] + [(n, "worker") for n in names(masters, workers)[1]]
     document["spec"]["hosts"] = [{"name": n, "address": lab.machines[n].address, "roles": [role]} for n, role in rows]
-    for image in document["spec"]["images"]:
-        image["ref"] = registry.ref(image["ref"].partition("/")[2])
+    # The same finished images as the baseline gets.
+    document["spec"]["images"] = [{"name": image.partition(":")[0], "ref": registry.ref(image)} for image in IMAGES]
     return document
 
 

@@ -1,6 +1,6 @@
 """`make demo`: turns bare lab machines into a cluster, and shows the progress.
 
-Starts machines and a registry (the lab), a management plane (etcd, kube-apiserver and kube-controller-manager as processes)
+Starts machines, a mirror and a registry (the lab), a management plane (etcd, kube-apiserver and kube-controller-manager as processes)
 and the operator, and runs `kubectl apply` for an example. This script is not part of SealCluster.
 """
 
@@ -19,7 +19,7 @@ import workspace
 import yaml
 from rich.console import Console
 
-from sealab import paths, plane
+from sealab import mirror, paths, plane
 from sealab.clusterimage import build
 from sealab.command import MARK
 from sealab.errors import LabError
@@ -29,7 +29,8 @@ from sealab.registry import Registry, serve
 from sealab.versions import KUBERNETES
 
 NAME = "demo"
-IMAGES = (f"kubernetes:{KUBERNETES}", "lab-cni:v1", "hello:v1")
+BUILT_IN = (f"kubernetes:{KUBERNETES}", mirror.FLANNEL)
+APPLICATION = "hello:v1"
 HOME = paths.DATA / "demo-operator"
 LOG = HOME / "operator.log"
 MINUTES = 20
@@ -54,16 +55,19 @@ def up(*, single: bool, observer: Observer | None = None) -> None:
     observer = observer or Observer()
     clear()
     HOME.mkdir(parents=True)
-    step("programs and cluster images (the first run builds them from source in about 10 minutes; later runs use the cache)")
+    step("programs for the mirror (the first run fetches and compiles them, which takes some minutes; later runs use the cache)")
     for name in ("kubectl", "kube-apiserver", "kube-controller-manager", "etcd"):
         binary(name)
-    for image in IMAGES:
-        build(*image.split(":"))
+    for image in BUILT_IN:
+        mirror.prepare(image)
+    build(*APPLICATION.split(":"))
     example = yaml.safe_load((workspace.ROOT / "examples" / ("single.yaml" if single else "ha.yaml")).read_text())
     names = [host["name"] for host in example["spec"]["hosts"]]
     step("bare machines, with only systemd and sshd")
     lab = Lab.up(NAME, [MachineSpec(n) for n in names], report=_boot)
-    registry = serve(NAME, lab.bridge_address, IMAGES)
+    registry = serve(NAME, lab.bridge_address, [APPLICATION])
+    # The operator and every command of the demo inherit it.
+    os.environ[workspace.MIRROR] = mirror.serve(NAME, lab.bridge_address, BUILT_IN).url
     document = with_lab_addresses(example, lab, registry)
     observer.machines(lab, registry, document)
     step("management plane and operator")
@@ -117,7 +121,8 @@ def with_lab_addresses(example: dict[str, Any], lab: Lab, registry: Registry) ->
     for host in example["spec"]["hosts"]:
         host["address"] = lab.machines[host["name"]].address
     for image in example["spec"]["images"]:
-        image["ref"] = registry.ref(image["ref"].partition("/")[2])
+        if image["ref"] not in BUILT_IN:
+            image["ref"] = registry.ref(image["ref"].partition("/")[2])
     return example
 
 

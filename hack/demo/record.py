@@ -53,6 +53,7 @@ class Session:
         if not self._pid:
             signal.signal(signal.SIGINT, signal.SIG_DFL)  # a shell lets its background jobs ignore it
             os.chdir(home)
+            own[workspace.MIRROR] = os.environ[workspace.MIRROR]
             os.execve("/bin/bash", ["bash", "-c", command], {**own, "KUBECONFIG": str(workspace.KUBECONFIG), "LANG": "C.UTF-8"})
         fcntl.ioctl(self._terminal, termios.TIOCSWINSZ, struct.pack("HHHH", HEIGHT, WIDTH, 0, 0))
         self._reader = threading.Thread(target=self._read, daemon=True)

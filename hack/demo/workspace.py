@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -19,10 +20,11 @@ MANIFEST = HERE / "cluster.yaml"
 KUBECONFIG = HERE / "kubeconfig"
 MANAGEMENT = "management"
 """Context of the management plane. The new cluster's context has the cluster's name."""
+MIRROR = "SEALCLUSTER_MIRROR"
 
 ENV = """\
 # Shell environment of the demo. Load it with: . build/demo/env
-export PATH={bin}:$PATH KUBECONFIG={kubeconfig}
+export PATH={bin}:$PATH KUBECONFIG={kubeconfig} SEALCLUSTER_MIRROR={mirror}
 """
 
 
@@ -37,7 +39,7 @@ def create(management: plane.Plane, manifest: dict[str, Any]) -> None:
         (programs / name).symlink_to(Path(sys.executable).parent / name)
     _write(KUBECONFIG, _named(yaml.safe_load(management.kubeconfig.read_text()), MANAGEMENT))
     MANIFEST.write_text(yaml.safe_dump(manifest, sort_keys=False))
-    (HERE / "env").write_text(ENV.format(bin=programs, kubeconfig=KUBECONFIG))
+    (HERE / "env").write_text(ENV.format(bin=programs, kubeconfig=KUBECONFIG, mirror=os.environ[MIRROR]))
 
 
 def add_context(management: plane.Plane, cluster: str) -> None:

@@ -2,6 +2,7 @@
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 failSwapOn: false
+failCgroupV1: false
 featureGates: {KubeletInUserNamespace: true}
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1

@@ -46,11 +46,12 @@ def answers(worker: Machine, times: int) -> bool:
 
 @pytest.mark.alone
 def test_the_virtual_address_balances_over_the_masters_and_follows_when_one_dies(managed):
-    here = managed(3, MachineSpec("v1", kind="vm", memory_mib=2048, disk_gib=8))
+    images = (f"rough:{KUBERNETES}", "lab-cni:v1")  # built-in images have no lvscare
+    here = managed(3, MachineSpec("v1", kind="vm", memory_mib=2048, disk_gib=8), images=images)
     lab = here.site.lab
     worker = lab.machines["v1"]
     masters = {lab.machines[name].address for name in ("m1", "m2", "m3")}
-    here.apply(here.site.document(["m1", "m2", "m3"], ["v1"], images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1")))
+    here.apply(here.site.document(["m1", "m2", "m3"], ["v1"], images=images))
     here.ready(seconds=1200)
     assert here.cluster().ready_nodes() == {"m1", "m2", "m3", "v1"}
     assert worker.exec("ls /etc/kubernetes/manifests").stdout.decode().split() == ["kube-sealos-lvscare.yaml"]

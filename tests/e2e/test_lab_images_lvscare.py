@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from labkit.machines import Machines
-from sealab.clusterimage import containers
+from sealab import containers
 from sealab.gobuild import binary
 from sealab.machines import Machine, MachineSpec
 from sealab.oci import Blobs, Entry, layer

@@ -147,8 +147,7 @@ def test_the_command_line_upgrades_a_small_cluster_and_changes_its_settings(site
 
 
 def test_one_edit_leads_over_four_minor_versions(site):
-    """The control plane takes each of them. The worker is updated twice, because its kubelet may be three versions older. Its container runtime
-    becomes containerd 2 on the way."""
+    """The control plane takes each of them. The worker is updated twice, because its kubelet may be three versions older."""
     first = MachineSpec("m1", disk_gib=12)  # its registry has the container images of all versions
     here = site(first, 1, images=(*(f"kubernetes:{version}" for version in (OLD, *BETWEEN)), *images(FAR)))
     kubeadm = {**LAB_KUBEADM, "kubelet": {**LAB_KUBEADM["kubelet"], "failCgroupV1": False}}
@@ -163,7 +162,7 @@ def test_one_edit_leads_over_four_minor_versions(site):
     assert kubelets(cluster) == {"m1": (FAR, True), "m2": (FAR, True)}
     assert api_servers(cluster) == {"m1": FAR}
     runtimes = {n["status"]["nodeInfo"]["containerRuntimeVersion"] for n in cluster.get("nodes")["items"]}
-    assert runtimes == {"containerd://2.4.3"}
+    assert runtimes == {"containerd://2.3.7"}
     cluster.kubectl("get", "configmap", "kept")
     wait_for("hello to run", lambda: any(p["status"]["phase"] == "Running" for p in cluster.pods("app=hello", "default")), 120)
 

@@ -31,8 +31,18 @@ def unpacked(cluster_image: ClusterImages, tmp_path_factory: pytest.TempPathFact
 
 def test_it_has_the_rootfs_format(cluster_image: ClusterImages, unpacked: Path) -> None:
     read = config(cluster_image("kubernetes", KUBERNETES))
-    assert {path.name for path in unpacked.iterdir()} == {"bin", "cri", "etc", "opt", "registry", "scripts", "statics"}
-    assert {"kubeadm", "kubelet", "kubectl", "crictl", "conntrack"} == {path.name for path in (unpacked / "bin").iterdir()}
+    assert {path.name for path in unpacked.iterdir()} == {
+        "bin",
+        "cni",
+        "cri",
+        "etc",
+        "helm",
+        "registry",
+        "scripts",
+        "statics",
+        "built-from.json",
+    }
+    assert {"kubeadm", "kubelet", "kubectl", "crictl"} == {path.name for path in (unpacked / "bin").iterdir()}
     assert read["labels"]["sealos.io.type"] == "rootfs"
     assert read["labels"]["version"] == KUBERNETES
     assert read["env"]["sandboxImage"].startswith("pause:3.")
@@ -48,7 +58,7 @@ def test_its_registry_holds_all_that_kubeadm_wants(unpacked: Path) -> None:
     ).stdout.split()
     assert len(shown) == 7
     root = unpacked / "registry/docker/registry/v2"
-    for name in [*shown, "any/haproxy:2.6", "any/sealos/lvscare:v1"]:
+    for name in [*shown, "docker.io/library/haproxy:3.2.26-alpine"]:
         repository, _, tag = name.partition("/")[2].partition(":")
         digest = (root / "repositories" / repository / "_manifests/tags" / tag / "current/link").read_text()
         manifest = json.loads((root / "blobs/sha256" / digest[7:9] / digest[7:] / "data").read_bytes())
@@ -57,24 +67,21 @@ def test_its_registry_holds_all_that_kubeadm_wants(unpacked: Path) -> None:
             assert data.stat().st_size == blob["size"]
 
 
-@pytest.mark.parametrize(("switch", "restricted"), [("1", True), ("0", None)])
-def test_its_templates_render_for_the_lab_and_for_real_machines(
-    cluster_image: ClusterImages, unpacked: Path, tmp_path: Path, switch: str, restricted: bool | None
-) -> None:
+def test_its_programs_run_without_libraries(unpacked: Path) -> None:
+    """As upstream's do. Otherwise hosts with an older C library would fail only in the lab."""
+    for program in ("cri/bin/runc", "cri/bin/containerd", "cri/registry", "bin/crictl"):
+        shown = subprocess.run(["chroot", unpacked, f"/{program}", "--version"], capture_output=True, text=True, check=False)
+        assert shown.returncode == 0, shown.stderr
+
+
+def test_its_templates_render(cluster_image: ClusterImages, unpacked: Path, tmp_path: Path) -> None:
     shutil.copytree(unpacked / "etc", tmp_path / "etc")
-    env = {
-        **config(cluster_image("kubernetes", KUBERNETES))["env"],
-        "SEALAB": switch,
-        "registryPassword": "s3cret",
-        "criSnapshotter": "native",
-    }
+    env = {**config(cluster_image("kubernetes", KUBERNETES))["env"], "registryPassword": "s3cret", "criSnapshotter": "native"}
     render(tmp_path, env)
     plugin = tomllib.loads((tmp_path / "etc/config.toml").read_text())["plugins"]["io.containerd.grpc.v1.cri"]
-    assert plugin.get("restrict_oom_score_adj") is restricted
     assert plugin["containerd"]["snapshotter"] == "native"
     assert plugin["sandbox_image"] == f"sealos.hub:5000/{env['sandboxImage']}"
     assert plugin["registry"] == {"config_path": "/etc/containerd/certs.d"}, "credentials belong in hosts.toml"
-    assert ('Environment="SEALAB=1"' in (tmp_path / "etc/10-kubeadm.conf").read_text()) is (switch == "1")
     assert yaml.safe_load((tmp_path / "etc/registry_config.yml").read_text())["http"]["addr"] == ":5000"
     assert tomllib.loads((tmp_path / "etc/hosts.toml").read_text())["host"].keys() == {"http://sealos.hub:5000"}
     assert not [path for path in (tmp_path / "etc").iterdir() if "<no value>" in path.read_text()]
@@ -83,7 +90,7 @@ def test_its_templates_render_for_the_lab_and_for_real_machines(
 def test_built_twice_it_has_the_same_digest(
     cluster_image: ClusterImages, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    names = ("hello", "lab-cni", "kubernetes")
+    names = ("hello", "lab-cni", "flannel", "kubernetes")
     first = {name: cluster_image(name).digest for name in names}
     monkeypatch.setattr(builder, "CACHE", tmp_path_factory.mktemp("second-cache"))
     assert {name: builder.build(name).digest for name in names} == first

@@ -4,7 +4,8 @@
 #   CONTENT RESULT "MASTER..." "WORKER..."
 #
 # CONTENT contains the unpacked and rendered images (kubernetes/, lab-cni/, hello/). The scripts write the measured times to RESULT as JSON.
-# VERSION: of Kubernetes. PAUSE: its sandbox image. SSH_OPTIONS: options for every ssh. The hosts are addresses of machines with root login.
+# VERSION: of Kubernetes. ENVIRONMENT: the image's variables, as words for export.
+# SSH_OPTIONS: options for every ssh. The hosts are addresses of machines with root login.
 
 content=$1 result=$2
 read -ra masters <<<"$3"
@@ -15,9 +16,7 @@ rootfs=/var/lib/sealos/data/floor/rootfs
 logs=$(mktemp -d)
 trap 'disconnect; rm -rf "$logs"' EXIT
 version=${VERSION:?}
-environment='export SEALAB=1 criData=/var/lib/containerd registryData=/var/lib/registry registryConfig=/etc/registry'
-environment+=' registryDomain=sealos.hub registryPort=5000 registryUsername=admin registryPassword=passw0rd '
-environment+="sandboxImage=${PAUSE:?}"
+environment="export ${ENVIRONMENT:?}"
 started=$(date +%s.%N)
 stages=()
 
@@ -72,9 +71,12 @@ until_true() {
   done
 }
 
+role() { if [[ " ${masters[*]} " == *" $1 "* ]]; then echo master; else echo node; fi; }
+
 push() {
-  local leave=(--exclude=./registry)
+  local leave=(--exclude=./registry --exclude=./cri/registry)
   [ "$1" != "$first" ] || leave=()
+  [ "$(role "$1")" = master ] || leave+=(--exclude=./helm)
   tar -C "$content/kubernetes" "${leave[@]}" -cf - . | on "$1" "mkdir -p $rootfs && tar -xf - -C $rootfs"
 }
 

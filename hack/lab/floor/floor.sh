@@ -26,7 +26,10 @@ prepare() {
   on "$1" "$environment; cd $rootfs/scripts && bash check.sh \$registryData"
 }
 
-init() { on "$1" "$environment; cd $rootfs/scripts && bash init-cri.sh \$registryDomain \$registryPort && bash init.sh"; }
+init() {
+  on "$1" "$environment SEALOS_SYS_RUN_MODE=$(role "$1"); cd $rootfs/scripts &&
+    bash init-cri.sh \$registryDomain \$registryPort && bash init.sh"
+}
 
 join_master() {
   on "$1" "$join --control-plane --certificate-key $certificate_key --apiserver-advertise-address $1 &&

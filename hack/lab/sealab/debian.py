@@ -59,6 +59,11 @@ def installed(packages: Sequence[str]) -> Path:
     return _cached("installed", packages, _extract)
 
 
+def foreign(packages: Sequence[str], arch: str) -> Path:
+    """Returns the same as `installed` for another architecture, in the versions that Debian has on first use."""
+    return _cached(arch, packages, lambda pinned, target: _extract(pinned, target, f"--architectures={arch}"))
+
+
 def with_libraries(root: Path, programs: Iterable[str]) -> Iterator[Entry]:
     """Yields layer entries for programs of an `installed` folder and for the libraries that they load."""
     wanted: set[Path] = {root / LOADER}
@@ -114,8 +119,17 @@ def _unpack(pinned: dict[str, str], target: Path) -> None:
             _run(["dpkg-deb", "-x", str(deb), str(target)])
 
 
-def _extract(pinned: dict[str, str], target: Path) -> None:
-    command = ["mmdebstrap", "--quiet", "--variant=extract", f"--include={','.join(pinned)}", *_proxy_options(), _SUITE, str(target)]
+def _extract(pinned: dict[str, str], target: Path, *options: str) -> None:
+    command = [
+        "mmdebstrap",
+        "--quiet",
+        "--variant=extract",
+        *options,
+        f"--include={','.join(pinned)}",
+        *_proxy_options(),
+        _SUITE,
+        str(target),
+    ]
     if mirror := os.environ.get("SEALAB_MIRROR"):
         command.append(mirror)
     _run(command)

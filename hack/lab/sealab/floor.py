@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from sealab.clusterimage import build
-from sealab.clusterimage.containers import pause_version
 from sealab.clusterimage.unpack import config, render, unpack
 from sealab.command import MARK
 from sealab.errors import LabError
@@ -69,6 +68,7 @@ def _measure(script: str, lab: Lab, masters: Sequence[str], workers: Sequence[st
             unpack(image, work / "content" / name)
             render(work / "content" / name, config(image)["env"])
         hosts = {name: [lab.machines[one] for one in names] for name, names in (("masters", masters), ("workers", workers))}
+        variables = config(build("kubernetes", version))["env"]
         result = work / "result.json"
         busy = busy_seconds()
         done = subprocess.run(
@@ -86,7 +86,7 @@ def _measure(script: str, lab: Lab, masters: Sequence[str], workers: Sequence[st
                 **os.environ,
                 MARK: lab.name,
                 "VERSION": version,
-                "PAUSE": pause_version(version),
+                "ENVIRONMENT": shlex.join(f"{name}={value}" for name, value in variables.items()),
                 "SSH_OPTIONS": _ssh_options([*hosts["masters"], *hosts["workers"]], work / "known_hosts"),
             },
         )

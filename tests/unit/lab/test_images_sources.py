@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from labkit.tools import SHELLCHECK
-from sealab.clusterimage import build, known, kubernetes, rough
+from sealab import containers
+from sealab.clusterimage import build, known, rough
 from sealab.errors import LabError
 from sealab.gobuild import build_key, recipe_of
 from sealab.paths import SOURCE
@@ -27,22 +28,12 @@ def test_scripts_pass_shellcheck(script: Path) -> None:
     assert done.returncode == 0
 
 
-def test_labels_name_scripts_that_exist() -> None:
-    pair = ("kubernetes", kubernetes.labels(KUBERNETES)), ("rough", rough.settings(KUBERNETES).labels)
-    for name, labels in pair:
-        for key in ("check", "init", "clean", "init-cri", "clean-cri", "init-registry", "clean-registry"):
-            script = labels.get(key, "init.sh").split()[0]
-            folder = IMAGES / name / "scripts"
-            assert (folder / script).exists() or (folder / f"{script}.tmpl").exists(), f"{name} {key}"
-
-
-def test_only_the_switch_brings_the_labs_peculiarities() -> None:
-    """Every setting for the lab's shared kernel depends on SEALAB."""
-    text = "\n".join(path.read_text() for path in sorted((IMAGES / "kubernetes").rglob("*")) if path.is_file())
-    assert text.count("restrict_oom_score_adj = true") == 1
-    before = text.partition("restrict_oom_score_adj = true")[0]
-    assert '{{- if eq .SEALAB "1" }}' in before.splitlines()[-3]
-    assert "swapoff -a" in text.partition('"${SEALAB:-0}" != 1')[2]
+def test_labels_name_scripts_that_exist(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(containers, "kubeadm_images", lambda _version: {"pause": "3.10"})
+    labels = rough.settings(KUBERNETES).labels
+    for key in ("check", "init", "clean", "init-cri", "clean-cri", "init-registry", "clean-registry"):
+        script = IMAGES / "rough/scripts" / labels[key].split()[0]
+        assert script.exists() or script.with_name(f"{script.name}.tmpl").exists(), key
 
 
 def test_an_unknown_image_is_refused_with_what_there_is() -> None:

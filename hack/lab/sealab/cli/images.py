@@ -1,12 +1,14 @@
-"""`sealab images` builds cluster images. `sealab registry` serves them on a lab's bridge."""
+"""`sealab images` builds cluster images. `sealab registry` and `sealab mirror` serve on a lab's bridge."""
 
 import argparse
 import fnmatch
 from collections.abc import Iterator
 
+from sealab import mirror
 from sealab.clusterimage import ClusterImage, build, known
 from sealab.machines import Lab
 from sealab.registry import PORT, serve
+from sealab.versions import KUBERNETES
 
 _DEFAULT = ["kubernetes", "lab-cni", "hello"]
 
@@ -28,6 +30,16 @@ def register(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") ->
     registry.add_argument("--port", type=int, default=PORT, help=f"port of the registry (default: {PORT})")
     registry.set_defaults(run=_registry)
 
+    sources = commands.add_parser(
+        "mirror",
+        help="serve the sources of the built-in images on a lab's bridge",
+        description="Start a mirror on the lab's bridge, and print its URL. It runs until `sealab down`.",
+    )
+    sources.add_argument("versions", nargs="*", metavar="VERSION", help=f"of Kubernetes (default: {KUBERNETES})")
+    sources.add_argument("--name", default="lab", help="name of the lab (default: lab)")
+    sources.add_argument("--port", type=int, default=mirror.PORT, help=f"port of the mirror (default: {mirror.PORT})")
+    sources.set_defaults(run=_mirror)
+
 
 def _build(names: list[str]) -> Iterator[ClusterImage]:
     for name in names or _DEFAULT:
@@ -38,6 +50,13 @@ def _build(names: list[str]) -> Iterator[ClusterImage]:
 def _images(options: argparse.Namespace) -> int:
     for built in _build(options.names):
         print(f"{built.ref}  {built.digest}\n  layout  {built.layout}\n  archive {built.archive}")
+    return 0
+
+
+def _mirror(options: argparse.Namespace) -> int:
+    lab = Lab.load(options.name)
+    refs = [*(f"kubernetes:{version}" for version in options.versions or [KUBERNETES]), mirror.FLANNEL]
+    print(mirror.serve(lab.name, lab.bridge_address, refs, options.port).url)
     return 0
 
 

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from sealab.clusterimage import containers
+from sealab import containers
 from sealab.gobuild import build_key, recipe_of
 from sealab.oci import Blobs, Layer, Settings, layer, tree, write_registry
 from sealab.paths import SOURCE
@@ -28,9 +28,9 @@ def hello_inputs() -> list[str]:
     return [build_key(recipe_of(["hello"]))]
 
 
-def hello_layers(blobs: Blobs, scratch: Path) -> list[Layer]:
+def hello_layers(blobs: Blobs, scratch: Path, arch: str = "") -> list[Layer]:
     """Packs the manifests and the registry tree with the web server's image."""
-    return _layers(blobs, scratch, "hello", containers.hello(blobs))
+    return _layers(blobs, scratch, "hello", containers.hello(blobs, arch))
 
 
 def hello_settings() -> Settings:

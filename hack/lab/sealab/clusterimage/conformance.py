@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from sealab.clusterimage.containers import COMPRESSION
+from sealab.containers import COMPRESSION
 from sealab.debian import installed, versions, with_libraries
 from sealab.gobuild import binary, build_key, module_folder, recipe_of
 from sealab.oci import Blobs, Entry, Layer, Settings, image, layer, tree, write_registry

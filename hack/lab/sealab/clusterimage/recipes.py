@@ -5,7 +5,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sealab import conda
-from sealab.clusterimage import application, conformance, kubernetes, rough
+from sealab.clusterimage import application, builtin, conformance, rough
+from sealab.mirror import FLANNEL
 from sealab.oci import Blobs, Layer, Settings
 from sealab.versions import KUBERNETES, NEWER, PREVIOUS
 
@@ -25,22 +26,24 @@ class Recipe:
     settings: Callable[[], Settings]
 
 
-def _kubernetes(version: str) -> Recipe:
-    return Recipe(
-        name="kubernetes",
-        version=version,
-        sources=("kubernetes", "pause"),
-        inputs=lambda: kubernetes.inputs(version),
-        layers=lambda blobs, scratch: kubernetes.layers(blobs, scratch, version),
-        settings=lambda: kubernetes.settings(version),
-    )
+@dataclass(frozen=True)
+class BuiltIn:
+    """An image that SealCluster builds itself."""
+
+    name: str
+    version: str
+    sources: Sequence[str] = ()
+
+    def inputs(self) -> list[str]:
+        """Returns its inputs without building them."""
+        return builtin.inputs(f"{self.name}:{self.version}")
 
 
 def _rough(version: str) -> Recipe:
     return Recipe(
         name="rough",
         version=version,
-        sources=("rough", "pause"),
+        sources=("rough",),
         inputs=lambda: rough.inputs(version),
         layers=lambda blobs, scratch: rough.layers(blobs, scratch, version),
         settings=lambda: rough.settings(version),
@@ -58,9 +61,10 @@ def _conformance(version: str) -> Recipe:
     )
 
 
-RECIPES: tuple[Recipe, ...] = (
-    *(_kubernetes(version) for version in (KUBERNETES, PREVIOUS, *NEWER)),
+RECIPES: tuple[Recipe | BuiltIn, ...] = (
+    *(BuiltIn("kubernetes", version) for version in (KUBERNETES, PREVIOUS, *NEWER)),
     *(_rough(version) for version in (conda.KUBERNETES if conda.available() else [KUBERNETES])),
+    BuiltIn(*FLANNEL.split(":")),
     Recipe(
         name="lab-cni",
         version="v1",

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from sealab import conda
 from sealab.command import progress
+from sealab.debian import unpacked
 from sealab.errors import LabError
 from sealab.gobuild.recipes import RECIPES, Recipe
 from sealab.gobuild.toolchain import go, go_env, go_version
@@ -73,6 +74,8 @@ def build_key(recipe: Recipe) -> str:
     """Returns the folder name in the cache: module, version and a hash of sources, pinned versions, flags and Go's version."""
     module = SOURCE / "go" / recipe.module
     digest = hashlib.sha256(f"{go_version()}\n{recipe.ldflags}\n{sorted(recipe.commands.items())}\n".encode())
+    if recipe.flags:
+        digest.update(f"{recipe.flags} {recipe.borrowed} {recipe.library}\n".encode())
     for path in sorted(module.rglob("*")):
         if path.is_file():
             digest.update(f"{path.relative_to(module)}\n".encode() + path.read_bytes())
@@ -109,12 +112,39 @@ def _build(recipe: Recipe, names: list[str], folder: Path, arch: str) -> None:
 
 
 def _go_build(recipe: Recipe, names: list[str], target: Path, arch: str) -> None:
-    options = ["-mod=readonly", "-trimpath", "-ldflags", recipe.ldflags]
+    options = ["-mod=readonly", "-trimpath", "-ldflags", recipe.ldflags, *recipe.flags, *_overlay(recipe, target)]
     tests = [name for name in names if name.endswith(_TEST)]
     if commands := [recipe.commands[name] for name in names if name not in tests]:
         _run_go(recipe, ["build", "-v", *options, "-o", f"{target}/", *commands], arch)
     for name in tests:
         _run_go(recipe, ["test", "-c", "-vet=off", *options, "-o", str(target / name), recipe.commands[name]], arch)
+
+
+def _overlay(recipe: Recipe, scratch: Path) -> list[str]:
+    """Writes the recipe's borrowed files, and returns the argument that makes Go read them instead of the module's own."""
+    replaced = {}
+    for number, (name, borrowed) in enumerate(recipe.borrowed.items()):
+        lines = (module_folder(recipe.module, borrowed.module) / borrowed.file).read_text().splitlines(keepends=True)
+        copy = scratch / f"borrowed-{number}"
+        copy.write_text("".join(line for line in lines if not any(text in line for text in borrowed.without)))
+        replaced[str(SOURCE / "go" / recipe.module / name)] = str(copy)
+    if not replaced:
+        return []
+    (scratch / "overlay.json").write_text(json.dumps({"Replace": replaced}))
+    return [f"-overlay={scratch / 'overlay.json'}"]
+
+
+def _environment(recipe: Recipe, arch: str) -> dict[str, str]:
+    environment = go_env() | ({"GOARCH": arch} if arch else {})
+    if recipe.library:
+        root = unpacked([f"lib{recipe.library}-dev"]) / "usr"
+        environment |= {
+            "CGO_ENABLED": "1",
+            "PKG_CONFIG": "true",  # it would look for an installed library
+            "CGO_CFLAGS": f"-O2 -I{root}/include",
+            "CGO_LDFLAGS": f"-L{root}/lib/x86_64-linux-gnu -l{recipe.library}",
+        }
+    return environment
 
 
 def _run_go(recipe: Recipe, arguments: list[str], arch: str) -> None:
@@ -124,13 +154,14 @@ def _run_go(recipe: Recipe, arguments: list[str], arch: str) -> None:
     with subprocess.Popen(
         ["nice", "-n", "5", str(go()), *arguments],
         cwd=SOURCE / "go" / recipe.module,
-        env=go_env() | ({"GOARCH": arch} if arch else {}),
+        env=_environment(recipe, arch),
         stderr=subprocess.PIPE,
         text=True,
     ) as process:
         assert process.stderr is not None
         for line in process.stderr:
-            tail = [*tail[-19:], line.rstrip()]
+            if " " in line:  # other lines are only the names of compiled packages
+                tail = [*tail[-19:], line.rstrip()]
             compiled += 1
             if time.monotonic() - spoken > _PROGRESS_SECONDS:
                 spoken = time.monotonic()

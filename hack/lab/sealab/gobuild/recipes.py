@@ -10,6 +10,22 @@ _BUILD_DATE = "2026-01-01T00:00:00Z"
 """Fixed, so that the same sources give the same bytes."""
 
 
+_CONTAINERD = "github.com/containerd/containerd/v2"
+_FLANNEL = "github.com/flannel-io/flannel"
+
+_QUICK = ("-gcflags=all=-dwarf=false -l", "-gcflags=std=")
+"""Compiles without debugging information and inlining. The standard library stays as in all other builds."""
+
+
+@dataclass(frozen=True)
+class Borrowed:
+    """A source file of another module, without the lines that contain one of some texts."""
+
+    module: str
+    file: str
+    without: tuple[str, ...]
+
+
 @dataclass(frozen=True)
 class Recipe:
     """A Go module of `hack/lab/go` and its commands."""
@@ -22,11 +38,18 @@ class Recipe:
     """Binary name -> import path of its main package. A name that ends in `.test` is the package's test binary (`go test -c`)."""
     stamps: Mapping[str, str] = field(default_factory=dict)
     """Values for the linker's -X flag."""
+    flags: tuple[str, ...] = ()
+    """Further arguments of `go build`."""
+    borrowed: Mapping[str, Borrowed] = field(default_factory=dict)
+    """Files of the module that the build replaces."""
+    library: str = ""
+    """Name of a C library, which is linked statically from Debian's package libNAME-dev."""
 
     @property
     def ldflags(self) -> str:
-        """Linker flags. The compiler flags never differ, so that all recipes share Go's build cache."""
-        return " ".join(["-s", "-w", *(f"-X {name}={value}" for name, value in sorted(self.stamps.items()))])
+        """Linker flags."""
+        stamps = [f"-X {name}={value}" for name, value in sorted(self.stamps.items())]
+        return " ".join(["-s", "-w", *stamps, *(["-extldflags", "-static"] if self.library else [])])
 
 
 def _stamps(version: str) -> dict[str, str]:
@@ -88,16 +111,39 @@ RECIPES: tuple[Recipe, ...] = (
     Recipe(module="etcd-3.7", version="v3.7.0", commands=_ETCD),
     Recipe(
         module="containerd",
-        version="v2.4.3",
-        commands={name: f"github.com/containerd/containerd/v2/cmd/{name}" for name in ("containerd", "containerd-shim-runc-v2", "ctr")},
-        stamps={"github.com/containerd/containerd/v2/version.Version": "v2.4.3"},
+        version="v2.3.7",
+        commands={name: f"{_CONTAINERD}/cmd/{name}" for name in ("containerd", "containerd-shim-runc-v2", "ctr")},
+        stamps={f"{_CONTAINERD}/version.Version": "v2.3.7"},
+        flags=(*_QUICK, "-tags=no_devmapper,no_tracing,no_zfs,nri_no_wasm"),
     ),
-    Recipe(module="coredns", version="v1.14.3", commands={"coredns": "github.com/coredns/coredns"}),
+    Recipe(
+        module="node",
+        version="v1",
+        commands={
+            **{name: f"sealcluster.io/hack/lab/node/{name}" for name in ("coredns", "flanneld", "registry")},
+            "crictl": "sigs.k8s.io/cri-tools/cmd/crictl",
+            "install-conf": f"{_FLANNEL}/cmd/install_conf",
+        },
+        stamps={
+            f"{_FLANNEL}/pkg/version.Version": "v0.28.11",
+            "sigs.k8s.io/cri-tools/pkg/version.Version": "1.37.0",
+        },
+        flags=_QUICK,
+        borrowed={"flanneld/main.go": Borrowed(_FLANNEL, "main.go", ("backend/tencentvpc", "backend/udp"))},
+    ),
+    Recipe(
+        module="node",
+        version="v1.5.3",
+        commands={"runc": "github.com/opencontainers/runc"},
+        flags=(*_QUICK, "-tags=netgo,osusergo,seccomp,urfave_cli_no_docs"),
+        library="seccomp",
+    ),
     Recipe(
         module="cni",
         version="v1.9.1",
         commands={
             "lab-cni": "sealcluster.io/hack/lab/cni/agent",
+            "flannel": "sealcluster.io/hack/lab/cni/flannel",
             "bridge": "github.com/containernetworking/plugins/plugins/main/bridge",
             "loopback": "github.com/containernetworking/plugins/plugins/main/loopback",
             "host-local": "github.com/containernetworking/plugins/plugins/ipam/host-local",
@@ -113,12 +159,6 @@ RECIPES: tuple[Recipe, ...] = (
             "crishim": "sealcluster.io/hack/lab/tools/crishim",
             "lvscare": "sealcluster.io/hack/lab/tools/lvscare",
         },
-    ),
-    Recipe(
-        module="crictl",
-        version="v1.34.0",
-        commands={"crictl": "sigs.k8s.io/cri-tools/cmd/crictl"},
-        stamps={"sigs.k8s.io/cri-tools/pkg/version.Version": "1.34.0"},
     ),
     Recipe(module="versitygw", version="v1.8.0", commands={"versitygw": "github.com/versity/versitygw/cmd/versitygw"}),
     _conformance("conformance", KUBERNETES),

@@ -58,7 +58,7 @@ class Settings:
 
 @dataclass(frozen=True)
 class Image:
-    """An image for linux/amd64 in a blob store."""
+    """An image in a blob store."""
 
     manifest: Descriptor
     blobs: tuple[Descriptor, ...]
@@ -101,7 +101,7 @@ class Blobs:
         return json.loads(self.path(digest).read_bytes())
 
 
-def image(blobs: Blobs, layers: Sequence[Layer], settings: Settings) -> Image:
+def image(blobs: Blobs, layers: Sequence[Layer], settings: Settings, architecture: str = "amd64") -> Image:
     """Writes config and manifest for packed layers, and returns the image."""
     wanted = {
         "Entrypoint": list(settings.entrypoint),
@@ -113,7 +113,7 @@ def image(blobs: Blobs, layers: Sequence[Layer], settings: Settings) -> Image:
     }
     config = {
         "created": EPOCH,
-        "architecture": "amd64",
+        "architecture": architecture,
         "os": "linux",
         "config": {key: value for key, value in wanted.items() if value},
         "rootfs": {"type": "layers", "diff_ids": [layer.diff_id for layer in layers]},

@@ -1,0 +1,17 @@
+// The registry of the Distribution project, without its storage drivers for clouds.
+package main
+
+import (
+	"os"
+
+	"github.com/distribution/distribution/v3/registry"
+
+	_ "github.com/distribution/distribution/v3/registry/auth/htpasswd"
+	_ "github.com/distribution/distribution/v3/registry/storage/driver/filesystem"
+)
+
+func main() {
+	if registry.RootCmd.Execute() != nil {
+		os.Exit(1)
+	}
+}

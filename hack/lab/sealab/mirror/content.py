@@ -1,0 +1,83 @@
+"""Prepares what the mirror serves for an image, in folders that are cached under a hash of their inputs.
+
+A folder has `files/HOST/PATH`, `tags/REGISTRY/REPOSITORY/TAG` with a digest in it, and `blobs/`.
+"""
+
+import hashlib
+import tempfile
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from sealab import containers
+from sealab.command import progress
+from sealab.debian import require_tools
+from sealab.errors import LabError
+from sealab.gobuild import origin
+from sealab.mirror import files, images
+from sealab.paths import CACHE, locked
+
+FLANNEL = f"flannel:{images.FLANNEL}"
+
+_CODE = ("containers.py", "debian.py", "mirror/files.py", "mirror/images.py", "oci/images.py", "oci/layers.py")
+
+
+@dataclass(frozen=True)
+class _Part:
+    name: str
+    inputs: list[str]
+    write: Callable[[Path], None]
+
+    @property
+    def folder(self) -> Path:
+        digest = hashlib.sha256("\n".join(self.inputs).encode())
+        for name in _CODE:
+            digest.update((Path(__file__).parent.parent / name).read_bytes())
+        return CACHE / "mirror" / f"{self.name}-{digest.hexdigest()[:16]}"
+
+
+def prepare(ref: str, *, arm64: bool = False) -> list[Path]:
+    """Returns the folders for `kubernetes:VERSION` or `FLANNEL`, and builds missing ones.
+
+    With `arm64`, they also have what a worker of that architecture runs.
+    """
+    parts = _parts(ref, arm64=arm64)
+    for part in parts:
+        folder = part.folder
+        with locked(folder.parent / f"{folder.name}.lock"):
+            if not folder.exists():
+                require_tools()
+                progress(f"preparing {part.name} for the mirror")
+                with tempfile.TemporaryDirectory(dir=folder.parent, prefix=".new-") as scratch:
+                    part.write(Path(scratch) / "part")
+                    (Path(scratch) / "part").rename(folder)
+    return [part.folder for part in parts]
+
+
+def content_key(ref: str) -> str:
+    """Returns a text that changes whenever the mirror's content for an image does, without building anything."""
+    return " ".join(part.folder.name for part in _parts(ref, arm64=False))
+
+
+def _parts(ref: str, *, arm64: bool) -> list[_Part]:
+    name, _, version = ref.partition(":")
+    others = ["arm64"] if arm64 else []
+
+    def runtime(folder: Path) -> None:
+        for arch in ("", *others):
+            files.write_runtime(folder, arch)
+        images.write_haproxy(folder, others)
+
+    def kubernetes(folder: Path) -> None:
+        for arch in ("", *others):
+            files.write_kubernetes(folder, version, arch)
+        images.write_kubernetes(folder, version, others)
+
+    if ref == FLANNEL:
+        return [_Part("flannel", [*containers.inputs(), *others], lambda folder: images.write_flannel(folder, others))]
+    if name != "kubernetes" or not version:
+        raise LabError(f"preparing the mirror for {ref}: it has only kubernetes:VERSION and {FLANNEL}")
+    return [
+        _Part("runtime", [*containers.inputs(), *map(origin, ("containerd", "runc", "helm")), *others], runtime),
+        _Part(f"kubernetes-{version}", [*containers.inputs(version), *others], kubernetes),
+    ]

@@ -1,0 +1,132 @@
+"""Release files under upstream's addresses. Archives and checksum files follow each project's release scripts.
+
+Nothing here is derived from SealCluster's recipes: a wrong address in a recipe must fail in the lab too.
+"""
+
+import hashlib
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from sealab.containers import CNI_PLUGINS, CONTROL_PLANE, kubeadm_images
+from sealab.debian import foreign
+from sealab.gobuild import binaries, binary, module_folder
+from sealab.oci import Blobs, Entry, layer
+from sealab.oci.images import link_or_copy
+from sealab.versions import COMPILED, minor
+
+_CONTAINERD = ("2.3.7", "1.7.32")
+_CRICTL = tuple(f"1.{number}.0" for number in range(24, 38))
+"""The lab has one build of each. It is served under all these versions."""
+_RUNC, _CNI, _REGISTRY, _HELM = "1.5.3", "1.9.1", "3.1.3", "3.22.1"
+
+_BARE, _LINE, _NAMED = "{digest}", "{digest}\n", "{digest}  {name}\n"
+"""Forms of checksum files."""
+
+_SIGNED = """\
+-----BEGIN PGP SIGNED MESSAGE-----
+Hash: SHA256
+
+{lines}-----BEGIN PGP SIGNATURE-----
+
+bm8gc2lnbmF0dXJlIGluIHRoZSBsYWI=
+-----END PGP SIGNATURE-----
+"""
+
+_CONSTANTS = "cmd/kubeadm/app/constants/constants.go"
+
+
+def write_kubernetes(folder: Path, version: str, arch: str) -> None:
+    """Writes Kubernetes' programs, the markers of the newest release, and kubeadm's list of images."""
+    names = ["kubeadm", "kubelet", "kubectl"]
+    built = binaries([*names, "kube-proxy", *(() if arch else CONTROL_PLANE)], version, arch)  # one `go build`
+    release = folder / "files/dl.k8s.io/release"
+    for name in names:
+        _publish(built[name], release / version / "bin/linux" / (arch or "amd64") / name, ".sha256", _BARE)
+    for marker in ("stable.txt", "stable-1.txt", f"stable-1.{minor(version)}.txt"):
+        (release / marker).write_text(version)
+    constants = folder / "files/raw.githubusercontent.com/kubernetes/kubernetes" / version / _CONSTANTS
+    constants.parent.mkdir(parents=True, exist_ok=True)
+    constants.write_text(_constants(version))
+
+
+def write_runtime(folder: Path, arch: str) -> None:
+    """Writes containerd, runc, crictl, the CNI plugins, the registry and Helm."""
+    cpu = arch or "amd64"
+    containerd = binaries(["containerd", "containerd-shim-runc-v2", "ctr"], arch=arch)
+    node = binaries(["crictl", "registry", "coredns", "flanneld", "install-conf"], arch=arch)  # one `go build`
+
+    def github(repository: str, version: str) -> Path:
+        return folder / "files/github.com" / repository / "releases/download" / f"v{version}"
+
+    archive = _archive(folder, {f"bin/{name}": path for name, path in containerd.items()})
+    for version in _CONTAINERD:
+        name = f"containerd-static-{version}-linux-{cpu}.tar.gz"
+        _publish(archive, github("containerd/containerd", version) / name, ".sha256sum", _NAMED)
+
+    archive = _archive(folder, {"crictl": node["crictl"]})
+    for version in _CRICTL:
+        name = f"crictl-v{version}-linux-{cpu}.tar.gz"
+        _publish(archive, github("kubernetes-sigs/cri-tools", version) / name, ".sha256", _LINE)
+
+    plugins = binaries(CNI_PLUGINS, arch=arch)
+    archive = _archive(folder, {f"./{name}": path for name, path in plugins.items()}, documents="./")
+    name = f"cni-plugins-linux-{cpu}-v{_CNI}.tgz"
+    _publish(archive, github("containernetworking/plugins", _CNI) / name, ".sha256", _NAMED)
+
+    archive = _archive(folder, {"registry": node["registry"]}, documents="")
+    name = f"registry_{_REGISTRY}_linux_{cpu}.tar.gz"
+    _publish(archive, github("distribution/distribution", _REGISTRY) / name, ".sha256", _LINE)
+
+    archive = _archive(folder, {f"linux-{cpu}/helm": binary("helm", arch=arch)}, documents=f"linux-{cpu}/")
+    _publish(archive, folder / f"files/get.helm.sh/helm-v{_HELM}-linux-{cpu}.tar.gz", ".sha256sum", _NAMED)
+
+    # A static runc for another architecture would need its C libraries too, so that one is Debian's.
+    runc = foreign(["runc"], arch) / "usr/sbin/runc" if arch else binary("runc")
+    release = github("opencontainers/runc", _RUNC)
+    link_or_copy(runc, release / f"runc.{cpu}")
+    (release / "runc.sha256sum").write_text(_SIGNED.format(lines="".join(_runc_checksums(release))))
+
+
+def _runc_checksums(release: Path) -> Iterable[str]:
+    """One file covers the whole release. Files that the lab lacks get a checksum of their name."""
+    for name in ("libseccomp-2.6.0.tar.gz", "runc.386", "runc.amd64", "runc.arm64", "runc.s390x", f"runc-{_RUNC}.tar.xz"):
+        file = release / name
+        digest = _sha256(file) if file.exists() else hashlib.sha256(name.encode()).hexdigest()
+        yield _NAMED.format(digest=digest, name=name)
+
+
+def _archive(folder: Path, programs: Mapping[str, Path], documents: str | None = None) -> Path:
+    """Returns a tar.gz with programs by path, and with LICENSE and README.md after the prefix `documents`."""
+    entries = [Entry(path, source=source, mode=0o755) for path, source in programs.items()]
+    if documents is not None:
+        entries += [Entry(documents + name, content=b"See the project.\n") for name in ("LICENSE", "README.md")]
+    blobs = Blobs(folder / "archives")
+    return blobs.path(layer(blobs, entries, "gzip").blob.digest)
+
+
+def _publish(source: Path, target: Path, ending: str, form: str) -> None:
+    link_or_copy(source, target)
+    target.with_name(target.name + ending).write_text(form.format(digest=_sha256(target), name=target.name))
+
+
+def _sha256(file: Path) -> str:
+    with file.open("rb") as content:
+        return hashlib.file_digest(content, "sha256").hexdigest()
+
+
+def _constants(version: str) -> str:
+    """Returns kubeadm's source file. Without a pinned module of the version: the next one's, with this one's tags."""
+    pinned = min((one for one in COMPILED if minor(one) >= minor(version)), key=minor)
+    text = (module_folder(f"kubernetes-1.{minor(pinned)}", "k8s.io/kubernetes") / _CONSTANTS).read_text()
+    if pinned == version:
+        return text
+    tags = kubeadm_images(version)
+    for before, repository in (
+        ("CoreDNSVersion =", "coredns/coredns"),
+        ("PauseVersion =", "pause"),
+        ("DefaultEtcdVersion =", "etcd"),
+        ("[0-9]+:", "etcd"),
+    ):
+        text = re.sub(rf'(\t{before}) "v?[0-9][^"]*"', rf'\1 "{tags[repository]}"', text)
+    return text

@@ -1,0 +1,52 @@
+"""Helpers for clusters from built-in images: the lab's mirror, and a check of the pod network."""
+
+import json
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from labkit.cluster import Cluster
+from labkit.product import wait_for
+from sealab.mirror import FLANNEL, Mirror, prepare
+from sealab.mirror.process import start
+
+HELLO = "sealos.hub:5000/hello:v1"
+
+
+@contextmanager
+def mirror_of(*versions: str, arm64: bool = False) -> Iterator[Mirror]:
+    """Serves Flannel and these versions of Kubernetes, the newest first, on loopback. No machine reaches it."""
+    refs = [*(f"kubernetes:{version}" for version in versions), FLANNEL]
+    folders = [folder for ref in refs for folder in prepare(ref, arm64=arm64)]
+    with tempfile.TemporaryDirectory() as scratch:
+        mirror = start(folders, "127.0.0.1", 0, Path(scratch) / "mirror.log")
+        try:
+            yield mirror
+        finally:
+            mirror.stop()
+
+
+def assert_pods_connected(cluster: Cluster, nodes: Sequence[str]) -> None:
+    """A pod on each node reaches those on all others, and a Service by its name. The cluster needs the image `hello`."""
+    annotations = [cluster.get("node", node)["metadata"]["annotations"] for node in nodes]
+    assert {found.get("flannel.alpha.coreos.com/backend-type") for found in annotations} == {"vxlan"}
+    for node in nodes:
+        spec = {"nodeName": node, "terminationGracePeriodSeconds": 1, "containers": [{"name": "probe", "image": HELLO}]}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": f"probe-{node}"}, "spec": spec}
+        cluster.kubectl("create", "-f", "-", stdin=json.dumps(pod))
+    names = [f"probe-{node}" for node in nodes]
+    cluster.kubectl("wait", "--for=condition=Ready", "--timeout=240s", "pod", *names, timeout=250)
+    addresses = {name: cluster.get("pod", name)["status"]["podIP"] for name in names}
+    for name in names:
+        for other in set(names) - {name}:
+            _wait_for_answer(cluster, name, f"http://{addresses[other]}:8080/", f"hello from {other} ")
+        _wait_for_answer(cluster, name, "http://hello.default.svc.cluster.local/", "hello from hello-")
+    cluster.kubectl("delete", "pod", *names, timeout=120)
+
+
+def _wait_for_answer(cluster: Cluster, pod: str, url: str, answer: str) -> None:
+    def answered() -> bool:
+        return cluster.kubectl("exec", pod, "--", "/hello", "get", url, check=False).startswith(answer)
+
+    wait_for(f"{pod} to get an answer from {url}", answered, 120, every=2)
