@@ -77,3 +77,20 @@ def origin_of(image: ImageInfo, asked: Origin) -> Origin:
     if asked.docker_hub or not recipe_of(image):
         return asked
     return Origin(recipe_of(image), {item.source: item.digest for item in inputs_of(image)})
+
+
+def collision(images: Iterable[ImageInfo]) -> str:
+    """Describes two different container images, from different registries, that the cluster's registry knows by one name; empty if none."""
+    seen: dict[tuple[str, str], tuple[Input, str]] = {}
+    for image in images:
+        tags = set(image.registry.tags())
+        for item in inputs_of(image):
+            if (item.name, item.version) not in tags or "@" in item.source:
+                continue
+            first, owner = seen.setdefault((item.name, item.version), (item, image.name))
+            if first.source != item.source and first.digest != item.digest:
+                return (
+                    f"{first.source} in image {owner} and {item.source} in image {image.name} differ, "
+                    f"but the cluster's registry knows both as {item.name}:{item.version}"
+                )
+    return ""

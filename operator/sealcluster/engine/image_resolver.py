@@ -6,7 +6,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
-from sealcluster.core.builtin import is_built_in, recipe_of
+from sealcluster.api.conditions import Reason
+from sealcluster.core.builtin import collision, is_built_in, recipe_of
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.image_records import Request, recorded, request_for, step_request
 from sealcluster.core.images import ImageInfo, version_numbers
@@ -51,6 +52,10 @@ class ImageResolver:
         infos = [await pull(request) for request in requests]
         if refs != _references(self._observer.desired.spec):
             return  # the next pass pulls the new images
+        if problem := collision(infos):
+            raise TerminalError(
+                problem, reason=Reason.UNSUPPORTED_IMAGE, remedy="build one of them with the container image named by digest"
+            )
         path = await self._upgrade_path(infos, arch, auth, pull)
         before = dict(self._observer.images)
         stage, between = next_stage(infos, path)
@@ -119,11 +124,12 @@ class ImageResolver:
             found = {**await images.newest_patches(f"docker.io/library/{rootfs.ref}" if on_docker_hub else rootfs.ref, auth), **found}
         missing = [number for number in wanted if number not in found]
         if missing:
+            how = "bundle them with --upgrade-from" if recipe_of(rootfs) else "push the missing images there with tags like this one"
             raise TerminalError(
                 f"the way from Kubernetes {running} to {rootfs.version} leads through {', '.join(wanted)}, and there is no image of "
-                f"{', '.join(missing)} in the repository of {rootfs.ref}",
+                f"{', '.join(missing)} in the {'source' if is_built_in(rootfs.ref) else 'repository'} of {rootfs.ref}",
                 reason="UpgradeNotSupported",
-                remedy=f"push the missing images there with tags like this one, list them in intermediateRefs of the image in spec.images, or set its "
+                remedy=f"{how}, list them in intermediateRefs of the image in spec.images, or set its "
                 f"reference to an image of {wanted[0]} first",
             )
         return {number: found[number] for number in wanted}

@@ -60,6 +60,11 @@ class Mirror:
         """Parse the variable `SEALCLUSTER_MIRROR`."""
         return cls.parse([os.environ.get(VARIABLE, "")])
 
+    @property
+    def only_archives(self) -> bool:
+        """True at a site without internet, where upstream is not tried."""
+        return bool(self.archives) and not self.servers
+
     def server(self, host: str) -> Server | None:
         """Return the server that replaces a host of upstream. A private registry with a port has no place in the common layout."""
         common = self.servers.get("")

@@ -5,23 +5,25 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
-from sealcluster.core.builtin import Origin, is_built_in, origin_of
+from sealcluster.core.builtin import Origin, is_built_in, origin_of, recipe_of
 from sealcluster.core.errors import TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.upgrade_path import newest_patches
-from sealcluster.images import cluster_image
+from sealcluster.images import bundles, cluster_image
+from sealcluster.images.assembly.archive_writer import StoredImage
+from sealcluster.images.assembly.push import push
 from sealcluster.images.assembly.sources import Sources
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin import builder, releases
 from sealcluster.images.builtin.recipe import load_recipe
-from sealcluster.images.errors import ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
+from sealcluster.images.errors import ArchMismatch, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
 from sealcluster.images.layers.archive import Archive, ArchivedImage, find_archive, uncompressed
 from sealcluster.images.layers.decompress import Span, open_layer
 from sealcluster.images.layers.parts import PartWriter
@@ -144,6 +146,10 @@ class ImageService:
         finally:
             await self._run(store.release)
 
+    async def push(self, shop: Workshop, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
+        """Push an image, given by architecture, and return the digest that the tag names."""
+        return await push(shop, self._registry, images, target)
+
     def _workshop(self, store: ContentStore, meter: Meter, auth: PullAuth) -> Workshop:
         return Workshop(store, self._sources, self._threads, self._settings.limits, self._make_room, meter, auth)
 
@@ -152,19 +158,36 @@ class ImageService:
             info = await builder.known_image(shop, ref, arch, digest, origin)
             if info is not None:
                 return info
+            if info := await self._from_bundles(shop.store, ref, arch, digest, shop.meter, origin.recipe):
+                await builder.remember(shop, ref, arch, digest, origin, info)
+                return info
+            if self._settings.mirror.only_archives:
+                raise await self._run(bundles.lacking, self._settings, ref, arch, digest, origin.recipe)
             # The downloads are protected only until the image is assembled. Then its record protects what it needs.
             async with self.workshop(ref, shop.auth) as temporary:
                 info = await builder.built_in_image(replace(temporary, meter=shop.meter), ref, arch, digest, origin)
                 await self._run(records.load, shop.store, records.key_of(info.digest.removeprefix("sha256:")))
             return info
 
+    async def _from_bundles(self, store: ContentStore, ref: str, arch: str, digest: str, meter: Meter, recipe: int = 0) -> ImageInfo | None:
+        """The image from the first archive in the mirror setting that has it, with this digest and recipe if any are given."""
+        for image in bundles.named(await self._run(bundles.bundled, self._settings), ref):
+            with suppress(ImageNotFound, ArchMismatch):  # another archive may have the right one
+                info = await self._from_archive(store, ref, image, arch, digest, meter)
+                if recipe in (0, recipe_of(info)):
+                    return info
+        return None
+
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """Return the references of the newest patch of each minor version (`v1.35`) in the same repository, with the same form of tag."""
-        if is_built_in(ref):
-            return await releases.earlier_patches(self._sources, load_recipe(), ref)
         reference = parse_reference(ref)
         if isinstance(reference, ArchiveReference):
-            return {}
+            return await self._run(bundles.patches_beside, reference, self._settings)
+        bundled = await self._run(bundles.bundled, self._settings)
+        if bundles.named(bundled, ref):
+            return {number: image.image for number, image in bundles.patches(bundled, ref).items()}
+        if is_built_in(ref):
+            return await releases.earlier_patches(self._sources, load_recipe(), ref)
         tags = await self._registry.tags(reference, credentials_for(auth.auths, reference))
         return {number: str(replace(reference, tag=tag, digest="")) for number, tag in newest_patches(reference.tag, tags).items()}
 
@@ -187,6 +210,8 @@ class ImageService:
         try:
             if isinstance(reference, ArchiveReference):
                 info = await self._from_archive(store, name, reference, arch, digest, meter)
+            elif not is_built_in(ref) and (bundled := await self._from_bundles(store, ref, arch, digest, meter)):
+                info = bundled
             else:
                 exact = replace(reference, digest=digest or reference.digest)
                 info = await self._from_registry(store, name, exact, arch, credentials, meter)

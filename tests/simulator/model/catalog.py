@@ -10,12 +10,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
+from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
 from sealcluster.core.images import ImageInfo, Part, RegistryTree
 from sealcluster.images.manifest import MANIFEST_TYPES
 from simulator.model.content_ops import KUBEADM_IMAGES
 from simulator.model.registry import container_image, container_layer
 
 VERSION = "v1.34.4"
+HAPROXY = "docker.io/library/haproxy:3.0"
 LVSCARE = "sealos.hub:5000/labring/lvscare:v4.3.7"
 
 SCRIPTS = {
@@ -136,6 +138,15 @@ def rootfs(ref: str, arch: str = "amd64", version: str = VERSION) -> Built:
         registry=_tree(images, arch, content),
     )
     return Built(info, content)
+
+
+def built_in(ref: str, arch: str, recipe: int, haproxy: str) -> Built:
+    """The built-in Kubernetes. Its digest depends on the recipe, and on the digest of the one input that upstream publishes again."""
+    built = rootfs(ref, arch, ref.partition(":")[2])
+    listed = built_from([Input("library/haproxy", "3.0", HAPROXY, haproxy)])
+    digest = "sha256:" + hashlib.sha256(f"{built.info.digest} {recipe} {haproxy}".encode()).hexdigest()
+    labels = {**built.info.labels, RECIPE: str(recipe)}
+    return replace(built, info=replace(built.info, digest=digest, labels=labels, small_files={BUILT_FROM: listed.decode()}))
 
 
 def patch(ref: str, name: str, arch: str = "amd64", *, files: Mapping[str, bytes], scripts: Mapping[str, str] | None = None) -> Built:

@@ -9,12 +9,12 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from sealcluster.core.builtin import Origin
+from sealcluster.core.builtin import Origin, is_built_in
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
-from sealcluster.core.upgrade_path import newest_patches
-from simulator.model.catalog import Built, application, rootfs
+from sealcluster.core.upgrade_path import minor, newest_patches
+from simulator.model.catalog import HAPROXY, Built, application, built_in, rootfs
 from simulator.model.timing import Timing
 
 ROOTFS = "registry.example/kubernetes:v1.34.4"
@@ -34,6 +34,10 @@ class ModelImages:
         """By digest: images whose tag was pushed again. The registry still has them."""
         self.snapshots: dict[str, bytes] = {}
         """Snapshots of etcd that the operator can send to hosts, by sha256."""
+        self.recipe = 1
+        """Newest recipe of the built-in Kubernetes."""
+        self.haproxy = "sha256:" + "1" * 64
+        """What the tag of the built-in Kubernetes' haproxy names now."""
         self.failing = 0
         self.denied: set[str] = set()
         self.resolved: list[tuple[str, str]] = []
@@ -74,6 +78,11 @@ class ModelImages:
             raise TransientError(
                 f"pulling {ref}: 503 Service Unavailable", reason="ImagePullFailed", remedy="no action needed: the pull is retried"
             )
+        if is_built_in(ref) and not (origin and origin.docker_hub):
+            asked = origin or Origin()
+            self.add(built_in(ref, arch, asked.recipe or self.recipe, asked.inputs.get(HAPROXY, self.haproxy)))
+            if digest not in ("", self.images[ref, arch].info.digest):
+                raise TerminalError(f"building {ref}: the result is not {digest}", reason="ImageCorrupt")
         if not any(known == ref for known, _ in self.images):
             raise TerminalError(f"pulling {ref}: no such image", reason="ImageNotFound", remedy="correct the reference")
         if ref in self.denied and not auth.auths:
@@ -93,6 +102,8 @@ class ModelImages:
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """The newest patch of each minor version in the repository."""
+        if is_built_in(ref):
+            return {minor(known): f"kubernetes:{known.rpartition(':')[2]}" for known in (ROOTFS, NEWER, FAR)}
         if ref.startswith("oci-archive:"):
             return {}
         repository, _, tag = ref.rpartition(":")

@@ -21,6 +21,10 @@ def understand(words: tuple[str, ...], *, whole: bool = True) -> None:
     with PROGRAM.make_context("sealcluster", list(words)) as outer:
         name, command, rest = PROGRAM.resolve_command(outer, [*outer._protected_args, *outer.args])
         try:
+            if hasattr(command, "resolve_command") and rest:  # a group, such as `image`
+                name, command, rest = command.resolve_command(outer, list(rest))
+            elif hasattr(command, "resolve_command") and not whole:
+                return
             command.make_context(name, list(rest), parent=outer).close()
         except TyperException as error:
             incomplete = type(error).__name__ == "MissingParameter" or "requires an argument" in str(error)
@@ -39,7 +43,17 @@ def test_there_is_something_to_judge() -> None:
     assert {shown.words[0] for shown in COMMANDS} >= {"run", "apply", "plan", "preflight", "status", "delete", "kubeconfig", "convert"}
 
 
-@pytest.mark.parametrize("words", [("rum", "image"), ("run", "image", "--master", "10.0.0.1"), ("apply",), ("status", "a", "b")])
+@pytest.mark.parametrize(
+    "words",
+    [
+        ("rum", "image"),
+        ("run", "image", "--master", "10.0.0.1"),
+        ("apply",),
+        ("status", "a", "b"),
+        ("image", "biuld"),
+        ("image", "check", "--arc"),
+    ],
+)
 def test_a_mistake_is_found(words: tuple[str, ...]) -> None:
     with pytest.raises(TyperException):
         understand(words)

@@ -146,6 +146,8 @@ class Registry:
         data = self.faults.wrong.get(digest, self.blobs.get(digest))
         if data is None:
             return web.Response(status=404)
+        if request.method == "HEAD":
+            return web.Response()
         start, status, headers = 0, 200, {}
         if (wanted := request.headers.get("Range")) and not self.faults.ignore_range:
             self.requests["range"] += 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gzip
+import json
 from collections.abc import Mapping
 
 from aiohttp import web
@@ -45,6 +46,9 @@ class Upstream(Registry):
 
     def routes(self, router: web.UrlDispatcher) -> None:
         super().routes(router)
+        router.add_post("/v2/{repository:.+}/blobs/uploads/", self._begin_upload)
+        router.add_put("/v2/{repository:.+}/blobs/uploads/{session}", self._upload)
+        router.add_put("/v2/{repository:.+}/manifests/{name}", self._put_manifest)
         router.add_get("/{address:.+}", self._file)
 
     def add_kubernetes(self, version: str) -> None:
@@ -125,6 +129,30 @@ class Upstream(Registry):
     async def _tags(self, request: web.Request) -> web.Response:
         self.manifests = self.tagged.get(request.match_info["repository"], {})
         return await super()._tags(request)
+
+    async def _begin_upload(self, request: web.Request) -> web.Response:
+        if (refusal := self._refusal(request)) is not None:
+            return refusal
+        return web.Response(status=202, headers={"Location": f"{request.path}1?_state=a%3D"})
+
+    async def _upload(self, request: web.Request) -> web.Response:
+        self.requests["upload"] += 1
+        data = await request.read()
+        if (refusal := self._refusal(request)) is not None:
+            return refusal
+        assert dict(request.query) == {"_state": "a=", "digest": f"sha256:{sha(data)}"}
+        self.blobs[sha(data)] = data
+        return web.Response(status=201)
+
+    async def _put_manifest(self, request: web.Request) -> web.Response:
+        if (refusal := self._refusal(request)) is not None:
+            return refusal
+        data, manifests = await request.read(), self.tagged.setdefault(request.match_info["repository"], {})
+        document = json.loads(data)
+        assert all(entry["digest"] in manifests for entry in document.get("manifests", ()))
+        assert all(entry["digest"].removeprefix("sha256:") in self.blobs for entry in document.get("layers", ()))
+        manifests[request.match_info["name"]] = manifests[f"sha256:{sha(data)}"] = request.content_type, data
+        return web.Response(status=201)
 
     async def _file(self, request: web.Request) -> web.StreamResponse:
         self.requests["file"] += 1

@@ -1,49 +1,135 @@
-"""`sealcluster image`: builds cluster images."""
+"""`sealcluster image`: builds, inspects and moves cluster images. The work itself is in `image_work`, which is slow to load."""
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import dataclass
+from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from sealcluster.cli.context import emit, make_context, show
-from sealcluster.cli.image_session import in_workshop
-from sealcluster.cli.options import CommonOptions, Format, OutputOptions, RegistryOptions
+from sealcluster.cli.context import make_context
+from sealcluster.cli.input.pod_network import Network
+from sealcluster.cli.options import CommonOptions, OutputOptions, RegistryOptions
 from sealcluster.cli.typer_support import Command, flatten_options
 
 if TYPE_CHECKING:
-    from sealcluster.images.assembly.export import Saved
-    from sealcluster.images.assembly.workshop import Workshop
+    from sealcluster.cli.image_work import ImageWork
 
-# ruff: noqa: PLC0415 - the image adapter is slow to load, and all other commands start through this module too
 
-group = typer.Typer(no_args_is_help=True, help="Build, inspect and move cluster images.", rich_markup_mode=None)
+class Arch(StrEnum):
+    """Values of --arch."""
+
+    AMD64 = "amd64"
+    ARM64 = "arm64"
+
+
+@dataclass(frozen=True)
+class ImageOptions:
+    """What all subcommands take."""
+
+    arch: Annotated[list[Arch] | None, typer.Option("--arch", metavar="ARCH", help="amd64 or arm64. Repeatable.")] = None
+    recipe: Annotated[int | None, typer.Option(metavar="REVISION", min=1, help="Recipe of built-in images (default: the newest).")] = None
+    auth_file: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE", envvar="REGISTRY_AUTH_FILE", dir_okay=False, help="Logins for registries (default: ~/.docker/config.json)."
+        ),
+    ] = None
+
+
+def _work(
+    ctx: typer.Context, options: ImageOptions, registries: RegistryOptions, output: OutputOptions, common: CommonOptions
+) -> ImageWork:
+    from sealcluster.cli.image_work import ImageWork  # noqa: PLC0415 - slow to load; other commands do not need it
+
+    architectures = [str(arch) for arch in dict.fromkeys(options.arch or ())]
+    return ImageWork(make_context(ctx, common), registries, output.format, architectures, options.recipe or 0, options.auth_file)
 
 
 def build(
     ctx: typer.Context,
-    source: Annotated[str, typer.Argument(metavar="SOURCE", help="kubernetes:vX.Y.Z or flannel:vX.Y.Z.")],
+    source: Annotated[str, typer.Argument(metavar="SOURCE", help="kubernetes:vX.Y.Z, flannel:vX.Y.Z, or a directory.")],
+    options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
     common: CommonOptions,
-    file: Annotated[Path | None, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write (default: NAME.tar).")] = None,
-    arch: Annotated[list[str] | None, typer.Option(metavar="ARCH", help="amd64 (default) or arm64. Repeatable.")] = None,
+    file: Annotated[Path | None, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write (default: SOURCE.tar).")] = None,
+    tag: Annotated[str | None, typer.Option(metavar="NAME", help="Name of a directory's image in the archive.")] = None,
 ) -> None:
-    """Build a cluster image and write it to an OCI archive."""
-    from sealcluster.images.assembly import export
+    """Build a cluster image, by default for amd64, and write it to an OCI archive.
 
-    target = file or Path(f"{source.replace(':', '-')}.tar")
-
-    async def work(shop: Workshop) -> list[Saved]:
-        return await export.save(shop, {source: await export.built_in(shop, source, arch or ["amd64"])}, target)
-
-    saved = in_workshop(make_context(ctx, common), registries, source, work)
-    if output.format is Format.TEXT:
-        show([*(f"{image.name}  {image.arch}  {image.digest}" for image in saved), f"wrote {target}"])
-    else:
-        emit({"file": str(target), "images": [asdict(image) for image in saved]}, output.format)
+    A directory has manifests in manifests/ and Helm charts in charts/. Their container images are packed too.
+    """
+    _work(ctx, options, registries, output, common).build(source, file, tag)
 
 
-group.command("build", cls=Command, short_help="Build an image and write it to an archive.")(flatten_options(build))
+def bundle(
+    ctx: typer.Context,
+    images: Annotated[list[str], typer.Argument(metavar="IMAGE", help="Cluster images as for `run`, the root file system first.")],
+    file: Annotated[Path, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write. Its name ends in .tar.")],
+    options: ImageOptions,
+    registries: RegistryOptions,
+    output: OutputOptions,
+    common: CommonOptions,
+    upgrade_from: Annotated[
+        str | None, typer.Option(metavar="VERSION", help="Oldest version in the cluster. Adds the minor versions in between.")
+    ] = None,
+    network: Annotated[Network | None, typer.Option(metavar="NAME", help="Pod network to add, as for `run`: flannel or none.")] = None,
+) -> None:
+    """Write one archive with all images that a cluster or its upgrade needs, by default for amd64.
+
+    At a site without internet, pass the archive to --mirror. The references in the cluster's spec stay the same.
+    """
+    _work(ctx, options, registries, output, common).bundle(images, file, upgrade_from, network)
+
+
+def inspect(
+    ctx: typer.Context,
+    image: Annotated[str, typer.Argument(metavar="IMAGE", help="A built-in name, a reference or a file.")],
+    options: ImageOptions,
+    registries: RegistryOptions,
+    output: OutputOptions,
+    common: CommonOptions,
+) -> None:
+    """Show what a cluster image contains and what it was built from. Pulls or builds it if the store lacks it."""
+    _work(ctx, options, registries, output, common).inspect(image)
+
+
+def push(
+    ctx: typer.Context,
+    image: Annotated[str, typer.Argument(metavar="IMAGE", help="A built-in name, a reference or an OCI archive.")],
+    target: Annotated[str, typer.Argument(metavar="TARGET", help="REGISTRY/REPOSITORY:TAG.")],
+    options: ImageOptions,
+    registries: RegistryOptions,
+    output: OutputOptions,
+    common: CommonOptions,
+) -> None:
+    """Push a cluster image to a registry: all architectures of an archive, else by default amd64. Its digest stays the same."""
+    _work(ctx, options, registries, output, common).push(image, target)
+
+
+def check(
+    ctx: typer.Context,
+    options: ImageOptions,
+    registries: RegistryOptions,
+    output: OutputOptions,
+    common: CommonOptions,
+    images: Annotated[
+        list[str] | None, typer.Argument(metavar="IMAGE", help="Built-in names (default: the newest Kubernetes, and Flannel).")
+    ] = None,
+) -> None:
+    """Check that every source of the built-in images answers, by default for both architectures. Downloads no large file."""
+    _work(ctx, options, registries, output, common).check(images or [])
+
+
+group = typer.Typer(no_args_is_help=True, help="Build, inspect and move cluster images.", rich_markup_mode=None)
+for command, summary in (
+    (build, "Build an image and write it to an archive."),
+    (bundle, "Write one archive for a site without internet."),
+    (inspect, "Show what an image contains."),
+    (push, "Push an image to a registry."),
+    (check, "Check the sources of the built-in images."),
+):
+    group.command(cls=Command, short_help=summary)(flatten_options(command))

@@ -1,11 +1,16 @@
-"""Decides whether `run` adds a pod network to the images that the user named."""
+"""Decides whether `run` adds a pod network to the images that the user named, and whether it warns that there is none."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from enum import StrEnum
 
 from sealcluster.core.builtin import DEFAULT_NETWORK, FLANNEL, KUBERNETES, is_built_in
+from sealcluster.core.view import ClusterView
+
+_KNOWN = re.compile(r"antrea|calico|canal|cilium|flannel|kube-ovn|kube-router|tigera|weave")
+"""Names of pod networks. The images that sealos publishes of them have no label."""
 
 
 class Network(StrEnum):
@@ -30,3 +35,16 @@ def with_pod_network(refs: Sequence[str], asked: Network | None, existing: Seque
 def is_built_in_root(ref: str) -> bool:
     """Whether the reference names the built-in Kubernetes."""
     return is_built_in(ref) and ref.startswith(KUBERNETES)
+
+
+def missing_network(view: ClusterView) -> str:
+    """Returns a warning if a new cluster has applications on the built-in Kubernetes, and none of them looks like a pod network."""
+    applications = [image for image in view.any_images if image.type == "application"]
+    if view.initialized or view.rootfs is None or not is_built_in_root(view.rootfs.ref) or not applications:
+        return ""
+    if any(view.is_pod_network(image) or _KNOWN.search(f"{image.ref} {image.registry.tags()}") for image in applications):
+        return ""
+    return (
+        "warning: none of the images is known as a pod network, and without one no node becomes Ready. "
+        f"Add {DEFAULT_NETWORK} with `run --network flannel`, or set podNetwork: true for the image that installs yours"
+    )

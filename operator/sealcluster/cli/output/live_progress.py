@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from sealcluster.api import HostState, HostStatus, SealClusterStatus
-from sealcluster.cli.output.report_changes import ReportChanges, waiting_for
+from sealcluster.cli.output.report_changes import ReportChanges, local_note, waiting_for
 from sealcluster.engine import Report
 from sealcluster.status.builder import status_of
 
@@ -88,6 +88,8 @@ class LiveDisplay:
             yield head
             return
         title = str(report.step) if report.step else waiting_for(report)
+        if note := local_note(report):
+            title = f"{title}: {note}"
         cells = [self._spinner.render(time.monotonic()), Text(self._cluster, "bold"), Text(title, no_wrap=True, overflow="ellipsis")]
         if report.step and report.step.total:
             cells.append(ProgressBar(total=report.step.total, completed=report.step.done, width=24))

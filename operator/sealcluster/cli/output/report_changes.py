@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 from sealcluster.api import HostKeyPolicy
 from sealcluster.api.conditions import ConditionType
 from sealcluster.api.ssh import effective_ssh
 from sealcluster.cli.errors import cli_remedy
+from sealcluster.cli.input.pod_network import missing_network
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import HostView
 from sealcluster.engine import Report
@@ -16,6 +18,9 @@ from sealcluster.rules.host_removal import differences
 
 OUTPUT_LINES = 5
 """Last lines of a failed step's output that are shown. `status` and the log show more."""
+
+NOTE_INTERVAL = 5.0
+"""Minimum seconds between two lines on the progress of a download."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +42,8 @@ class ReportChanges:
         self._keys: set[str] = set()
         self._differences: set[str] = set()
         self._step = ""
+        self._noted_at = -math.inf
+        self._warned = False
 
     def next(self, report: Report) -> list[Line]:
         """Returns the events since the last report."""
@@ -46,6 +53,8 @@ class ReportChanges:
             *self._new_differences(report),
             *self._new_problems(report),
             *self._new_step(report),
+            *self._new_note(report),
+            *self._new_warning(report),
         ]
 
     def _new_keys(self, report: Report) -> list[Line]:
@@ -83,6 +92,18 @@ class ReportChanges:
         self._problems = current
         return found
 
+    def _new_note(self, report: Report) -> list[Line]:
+        note = local_note(report)
+        if not note or report.view.monotonic - self._noted_at < NOTE_INTERVAL:
+            return []
+        self._noted_at = report.view.monotonic
+        return [Line("action", note)]
+
+    def _new_warning(self, report: Report) -> list[Line]:
+        text = "" if self._warned else missing_network(report.view)
+        self._warned = self._warned or bool(text)
+        return [Line("problem", text, "yellow")] if text else []
+
     def _new_step(self, report: Report) -> list[Line]:
         text = str(report.step) if report.step and report.running else waiting_for(report)
         if not text or text == self._step or report.released:
@@ -91,6 +112,11 @@ class ReportChanges:
         if any(text.startswith(p.message) or p.message in text for p in report.problems):
             return []  # already shown as a problem
         return [Line("step", text, "bold")]
+
+
+def local_note(report: Report) -> str:
+    """Returns the progress of work that involves no host, such as the download of an image."""
+    return "; ".join(report.notes[action.queue] for action in report.running.values() if not action.host and action.queue in report.notes)
 
 
 def waiting_for(report: Report) -> str:

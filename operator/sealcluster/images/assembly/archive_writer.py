@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import hashlib
 import os
-import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -14,9 +13,9 @@ from pathlib import Path
 from typing import BinaryIO
 
 from sealcluster.core.images import ImageInfo, RegistryTree
-from sealcluster.images.assembly.assemble import PLAIN, canonical, descriptor, write_registry_layer
+from sealcluster.images.assembly.assemble import PLAIN, canonical, damaged, descriptor, write_registry_layer
 from sealcluster.images.digest import hex_of
-from sealcluster.images.errors import DigestMismatch, StoreFull
+from sealcluster.images.errors import StoreFull
 from sealcluster.images.layers.archive import NAME_ANNOTATION
 from sealcluster.images.layers.tar_writer import BLOCK, header
 from sealcluster.images.limits import Limits
@@ -67,10 +66,9 @@ def write_archive(target: Path, images: Mapping[str, Mapping[str, StoredImage]],
         for blob, registry in blobs.items():
             out.write(header(f"blobs/sha256/{blob.digest}", PLAIN, blob.size))
             if registry is None:
-                _copy(store.path(blob.digest), out)
-            elif write_registry_layer(out, registry, store) != blob:
-                damaged = [part.digest for part in registry.blobs if not store.verify(part.digest)]
-                raise DigestMismatch(f"writing {target}: {len(damaged)} blobs in the store were damaged", remedy="run the command again")
+                _copy(store, blob.digest, out)
+            else:
+                write_registry_layer(out, registry, store, blob)
             out.write(_padding(blob.size))
         out.write(bytes(2 * BLOCK))
 
@@ -81,18 +79,28 @@ def _content(images: Mapping[str, Mapping[str, StoredImage]]) -> tuple[dict[str,
     blobs: dict[Descriptor, RegistryTree | None] = {}
     entries = []
     for name, by_arch in images.items():
-        manifests = []
-        for arch, image in sorted(by_arch.items()):
+        for _, image in sorted(by_arch.items()):
             blobs |= {image.manifest: None, **image.blobs}
-            manifests.append({**descriptor(image.media_type, image.manifest), "platform": {"os": "linux", "architecture": arch}})
-        entry = manifests[0]
-        if len(manifests) > 1:
-            index = _index(manifests)
+        entry = _platforms(by_arch)[0]
+        if len(by_arch) > 1:
+            index = platform_index(by_arch)
             digest = hashlib.sha256(index).hexdigest()
             texts[f"blobs/sha256/{digest}"] = index
             entry = descriptor(INDEX_TYPES[0], Descriptor(digest, len(index)))
         entries.append({**entry, "annotations": {NAME_ANNOTATION: name}})
     return {"oci-layout": _LAYOUT, "index.json": _index(entries), **texts}, blobs
+
+
+def platform_index(images: Mapping[str, StoredImage]) -> bytes:
+    """Return the index of an image's architectures."""
+    return _index(_platforms(images))
+
+
+def _platforms(images: Mapping[str, StoredImage]) -> list[dict[str, object]]:
+    return [
+        {**descriptor(image.media_type, image.manifest), "platform": {"os": "linux", "architecture": arch}}
+        for arch, image in sorted(images.items())
+    ]
 
 
 def _index(entries: Sequence[Mapping[str, object]]) -> bytes:
@@ -115,9 +123,15 @@ def _begins_with(target: Path, head: bytes, size: int) -> bool:
         return file.read(len(head)) == head
 
 
-def _copy(source: Path, out: BinaryIO) -> None:
-    with source.open("rb") as file:
-        shutil.copyfileobj(file, out, _CHUNK)
+def _copy(store: ContentStore, digest: str, out: BinaryIO) -> None:
+    """Verifies on the way: whoever finds the damage at a site without internet cannot repair it."""
+    content = hashlib.sha256()
+    with store.path(digest).open("rb") as file:
+        while data := file.read(_CHUNK):
+            content.update(data)
+            out.write(data)
+    if content.hexdigest() != digest:
+        raise damaged(store, [digest])
 
 
 @contextmanager

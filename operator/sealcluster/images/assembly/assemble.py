@@ -23,6 +23,7 @@ from typing import BinaryIO, cast
 from sealcluster.core.images import ImageInfo, RegistryTree
 from sealcluster.images import cluster_image
 from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.errors import DigestMismatch
 from sealcluster.images.layers.decompress import Span
 from sealcluster.images.layers.parts import Content, PartWriter
 from sealcluster.images.layers.tar_writer import TarWriter
@@ -71,12 +72,23 @@ async def assemble(shop: Workshop, blueprint: Blueprint) -> ImageInfo:
     return await shop.run(_describe, shop.store, blueprint, layers, replace(content, registry=blueprint.registry))
 
 
-def write_registry_layer(out: BinaryIO, registry: RegistryTree, store: ContentStore) -> Descriptor:
+def write_registry_layer(out: BinaryIO, registry: RegistryTree, store: ContentStore, expected: Descriptor | None = None) -> Descriptor:
     """Write the layer with the container images."""
     files: dict[str, tuple[bytes | Path, int]] = {f"registry/{path}": (digest.encode(), PLAIN) for path, digest in registry.links}
     for blob in registry.blobs:
         files[f"registry/docker/registry/v2/blobs/sha256/{blob.digest[:2]}/{blob.digest}/data"] = store.path(blob.digest), PLAIN
-    return _write_layer(out, files)
+    written = _write_layer(out, files)
+    if expected not in (None, written):
+        raise damaged(store, [blob.digest for blob in registry.blobs])
+    return written
+
+
+def damaged(store: ContentStore, suspects: Iterable[str]) -> DigestMismatch:
+    """Remove the damaged ones of these blobs, so that the next attempt makes them again, and return the error to raise."""
+    removed = [digest[:12] for digest in suspects if not store.verify(digest)]
+    return DigestMismatch(
+        f"reading the image store {store.root}: damaged content was removed ({', '.join(removed)})", remedy="run the command again"
+    )
 
 
 def canonical(document: object) -> bytes:

@@ -1,33 +1,58 @@
-"""Puts images into one archive: built-in ones, those of a directory, and those of a registry."""
+"""Brings whole images into the store, from wherever they are, so that they can be written to an archive or pushed."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 
-from sealcluster.core.builtin import Origin
+from sealcluster.core.builtin import Origin, is_built_in
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.view import ARCHITECTURES
 from sealcluster.images.assembly.archive_writer import StoredImage, stored_image, write_archive
+from sealcluster.images.assembly.containers import find_container, pull_containers
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.builder import built_in_image
-from sealcluster.images.errors import ImageCorrupt
+from sealcluster.images.errors import ArchMismatch, ImageCorrupt, InvalidReference
+from sealcluster.images.layers.archive import Archive, find_archive, uncompressed
+from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, load_json, parse_manifest
+from sealcluster.images.reference import ArchiveReference, RegistryReference, parse_reference
+from sealcluster.images.store.garbage_collector import Growth
+
+Images = dict[str, dict[str, StoredImage]]
+"""By name and architecture."""
 
 
 @dataclass(frozen=True, slots=True)
 class Saved:
-    """An image in an archive."""
+    """An image in an archive or a registry."""
 
     name: str
     arch: str
     digest: str
 
 
-async def save(shop: Workshop, images: Mapping[str, Mapping[str, StoredImage]], target: Path) -> list[Saved]:
-    """Write images, given by name and architecture."""
+def listing(images: Images) -> list[Saved]:
+    """Return one entry for each name and architecture."""
+    return [Saved(name, arch, f"sha256:{image.manifest.digest}") for name, each in images.items() for arch, image in each.items()]
+
+
+async def save(shop: Workshop, images: Images, target: Path) -> list[Saved]:
+    """Write images to an archive."""
     shop.meter.report(f"writing {target}")
     await shop.run(write_archive, target, images, shop.store)
-    return [Saved(name, arch, f"sha256:{image.manifest.digest}") for name, all in images.items() for arch, image in all.items()]
+    return listing(images)
+
+
+async def collect(shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0) -> Images:
+    """Return the images that a reference names. Without architectures: all that an archive has, else amd64."""
+    if is_built_in(ref):
+        return {ref: await built_in(shop, ref, architectures or ARCHITECTURES[:1], recipe)}
+    reference = parse_reference(ref)
+    if isinstance(reference, ArchiveReference):
+        return await shop.run(_from_archive, shop, reference, architectures)
+    return {ref: {arch: await _from_registry(shop, reference, arch) for arch in architectures or ARCHITECTURES[:1]}}
 
 
 async def built_in(shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0) -> dict[str, StoredImage]:
@@ -47,3 +72,48 @@ async def assembled(shop: Workshop, info: ImageInfo) -> StoredImage:
     if image is None:
         raise ImageCorrupt(f"saving {info.ref}: files have vanished from the image store {shop.store.root}", remedy="run the command again")
     return image
+
+
+async def _from_registry(shop: Workshop, ref: RegistryReference, arch: str) -> StoredImage:
+    """The mirror does not apply, as it does not when a cluster pulls the same reference."""
+    direct = replace(shop, sources=shop.sources.without_mirror())
+    image = await find_container(direct, ref, arch)
+    await pull_containers(direct, [image], arch)
+    return StoredImage(image.documents[-1], image.media_type, dict.fromkeys(image.blobs))
+
+
+def _from_archive(shop: Workshop, ref: ArchiveReference, architectures: Sequence[str]) -> Images:
+    """Blocking."""
+    if ref.kind != "oci-archive":
+        raise InvalidReference(f"reading {ref}: only OCI archives can be copied", remedy="save the image as oci-archive")
+    images: Images = {}
+    with uncompressed(find_archive(ref, None), shop.store, shop.limits, str(ref), Growth(shop.make_room)) as path:
+        archive = Archive(path, str(ref), shop.limits)
+        for name in [ref.image] if ref.image else archive.names() or [""]:
+            digests = _digests(archive, name, architectures)
+            images[name] = {arch: _ingest(shop, archive, digest, str(ref)) for arch, digest in digests.items()}
+    return images
+
+
+def _digests(archive: Archive, name: str, architectures: Sequence[str]) -> Mapping[str, str]:
+    found: dict[str, str] = {}
+    for arch in () if architectures else ARCHITECTURES:
+        with suppress(ArchMismatch):  # only some exist; if none does, the last line raises the error
+            found[arch] = archive.image("oci-archive", arch, name).digest
+    return found or {arch: archive.image("oci-archive", arch, name).digest for arch in architectures or ARCHITECTURES}
+
+
+def _ingest(shop: Workshop, archive: Archive, digest: str, what: str) -> StoredImage:
+    def copy(digest: str) -> Descriptor:
+        span = archive.blob_span(digest)
+        if not shop.store.hold(digest, span.size):
+            shop.make_room(span.size)
+            with span.path.open("rb") as file:
+                shop.store.ingest(file, span.offset, span.size, digest, f"blob {digest[:12]} of {what}")
+        return Descriptor(digest, span.size)
+
+    own = copy(digest)
+    document = load_json(shop.store.path(digest).read_bytes(), what)
+    manifest = parse_manifest(document, shop.limits, what)
+    blobs = [copy(blob.digest) for blob in (manifest.config, *manifest.layers)]
+    return StoredImage(own, document.get("mediaType") or MANIFEST_TYPES[0], dict.fromkeys(blobs))

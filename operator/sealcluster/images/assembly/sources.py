@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import re
 from collections.abc import Iterator
 from concurrent.futures import Executor
@@ -12,9 +13,9 @@ from yarl import URL
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import PullAuth
-from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable
+from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
 from sealcluster.images.manifest import Descriptor
-from sealcluster.images.mirror import REMEDY, Server
+from sealcluster.images.mirror import REMEDY, Mirror, Server
 from sealcluster.images.reference import RegistryReference
 from sealcluster.images.registry.client import OnBytes, RegistryClient
 from sealcluster.images.registry.credentials import credentials_for
@@ -37,6 +38,12 @@ class Sources:
     async def close(self) -> None:
         """Close all connections."""
         await self._client.close()
+
+    def without_mirror(self) -> Sources:
+        """Return sources that use the same connections, but no mirror."""
+        direct = copy.copy(self)
+        direct.mirror = Mirror()
+        return direct
 
     async def read(self, address: str) -> bytes:
         """Return a small file."""
@@ -87,15 +94,24 @@ class Sources:
         with self._explained(ref.registry):
             return await self._client.tags(there, credentials)
 
+    def _server(self, host: str) -> Server | None:
+        """The mirror of a host."""
+        if self.mirror.only_archives:
+            raise InvalidReference(
+                f"downloading from {host}: the mirror setting names only archives ({', '.join(self.mirror.archives)})",
+                remedy="use the archives with `run`, `apply` or the operator, or name a server too",
+            )
+        return self.mirror.server(host)
+
     def _place(self, address: str) -> tuple[URL, Login]:
         host, _, path = address.partition("/")
-        server = self.mirror.server(host) or Server("https", host)
+        server = self._server(host) or Server("https", host)
         url = URL(f"{server.scheme}://{server.host}/{server.path}{path}", encoded=True)
         return url, Login(server.host, server.path, server.credentials)
 
     def _repository(self, ref: RegistryReference, auth: PullAuth) -> tuple[RegistryReference, tuple[str, str] | None]:
         """A registry's API is always at /v2/, so the path of a mirror becomes the beginning of the repository's name."""
-        server = self.mirror.server(ref.registry)
+        server = self._server(ref.registry)
         if server is None:
             return ref, credentials_for(auth.auths, ref)
         there = replace(ref, registry=server.host, repository=server.path + ref.repository)

@@ -13,19 +13,16 @@ from sealcluster.core.view import ARCHITECTURES
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
 from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree
+from sealcluster.images.assembly.files import fetch_programs
 from sealcluster.images.assembly.workshop import Workshop, in_order, together
 from sealcluster.images.builtin import releases
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
 from sealcluster.images.builtin.recipe import Download, Recipe, load_recipe
 from sealcluster.images.digest import hex_of
-from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageCorrupt, ImageNotFound
-from sealcluster.images.layers.archive import uncompressed
+from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageNotFound
 from sealcluster.images.layers.decompress import Span
-from sealcluster.images.layers.tar_reader import TarReader
 from sealcluster.images.store import records
-from sealcluster.images.store.garbage_collector import Growth
 
-_NO_PROGRAMS = ("LICENSE", "README.md")
 _CHANGED = "put the original file into a mirror; or ask for another version or recipe in spec.images, which updates the hosts"
 
 
@@ -94,8 +91,7 @@ class _Build:
         with ExitStack() as unpacked:
 
             async def fetch(download: Download, digest: str) -> None:
-                await self._download(download, digest)
-                programs.update(await shop.run(self._programs, download, shop.store.path(digest), unpacked))
+                programs.update(await self._fetch(download, digest, unpacked))
 
             # Archives first: they are unpacked while the rest arrives.
             files = sorted(zip(self._downloads, digests, strict=True), key=lambda pair: "" in pair[0].members)
@@ -128,39 +124,14 @@ class _Build:
         self._inputs.append(Input("kubeadm's list of images", self._release, address, digest))
         return data.decode(errors="replace")
 
-    async def _download(self, download: Download, digest: str) -> None:
-        shop = self._shop
-        if await shop.run(lambda: shop.store.hold(digest) and shop.store.verify(digest)):
-            return
+    async def _fetch(self, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
         try:
-            async with shop.downloads:
-                await shop.sources.download(download.url, digest, shop.meter.add, shop.meter.expect_more)
+            return await fetch_programs(self._shop, download, digest, unpacked)
         except DigestMismatch as error:
-            if download.url in self._pins:
-                message = f"pulling {download.url}: it differs from the file that this cluster was built with (sha256:{digest})"
-                raise DigestMismatch(message, remedy=_CHANGED) from error
-            error.remedy = f"do not use this source until the file matches {download.checksum}; a mirror or proxy may have damaged it"
-            raise
-        await shop.run(shop.make_room, 0)
-
-    def _programs(self, download: Download, file: Path, unpacked: ExitStack) -> dict[str, Span]:
-        """The places of the download's programs, by their path in the image. Blocking."""
-        if "" in download.members:
-            return {download.members[""]: Span(file, 0, file.stat().st_size)}
-        shop = self._shop
-        tar = unpacked.enter_context(uncompressed(file, shop.store, shop.limits, download.url, Growth(shop.make_room)))
-        members = _members(tar, download.url, shop.limits.entries)
-        found: dict[str, Span] = {}
-        for member, path in download.members.items():
-            if member == "*":
-                found |= {f"{path}/{name}": span for name, span in members.items() if "/" not in name and name not in _NO_PROGRAMS}
-            elif member in members:
-                found[path] = members[member]
-            else:
-                raise ImageCorrupt(f"unpacking {download.url}: it contains no file {member}")
-        if not found:
-            raise ImageCorrupt(f"unpacking {download.url}: it contains no programs")
-        return found
+            if download.url not in self._pins:
+                raise
+            message = f"pulling {download.url}: it differs from the file that this cluster was built with (sha256:{digest})"
+            raise DigestMismatch(message, remedy=_CHANGED) from error
 
     def _blueprint(self, containers: list[Container], programs: Mapping[str, Span]) -> Blueprint:
         own = self._recipe.files(self._ref)
@@ -172,19 +143,3 @@ class _Build:
         files[BUILT_FROM] = built_from(self._inputs), PLAIN
         labels, env = {**settings.labels, **self._labels}, {**settings.env, **self._env}
         return Blueprint(self._ref, self._arch, labels, env, settings.cmd or (), files, registry_tree(containers), programs)
-
-
-def _members(tar: Path, what: str, limit: int) -> dict[str, Span]:
-    """The regular files of a tar, by path."""
-
-    def plain(name: str) -> str:
-        return "/".join(part for part in name.split("/") if part not in ("", "."))
-
-    members: dict[str, Span] = {}
-    with tar.open("rb") as file:
-        for entry in TarReader(file, 0, tar.stat().st_size, what, max_headers=limit):
-            if entry.kind == "file":
-                members[plain(entry.name)] = Span(tar, entry.offset, entry.size)
-            elif entry.kind == "hardlink" and plain(entry.target) in members:
-                members[plain(entry.name)] = members[plain(entry.target)]
-    return {name: span for name, span in members.items() if name.isprintable() and name not in ("", "..")}

@@ -101,6 +101,10 @@ class Archive:
         """Return the names of the images in an OCI archive."""
         return sorted({name for entry in self._entries() for name in _names(entry)})
 
+    def blob_span(self, digest: str) -> Span:
+        """Return the place of a blob of an OCI archive. Its content is not verified."""
+        return self._span(f"blobs/sha256/{digest}")
+
     def _entries(self) -> list[dict[str, Any]]:
         listed = load_json(self._read("index.json"), self._what).get("manifests")
         return [entry for entry in listed if isinstance(entry, dict)] if isinstance(listed, list) else []
@@ -136,7 +140,7 @@ class Archive:
         return ArchivedImage(digest, config, layers)
 
     def _layer(self, layer: Descriptor) -> Span:
-        span = self._span(f"blobs/sha256/{layer.digest}")
+        span = self.blob_span(layer.digest)
         if span.size != layer.size:
             raise DigestMismatch(f"reading {self._what}: blob sha256:{layer.digest} has {span.size} bytes, the manifest says {layer.size}")
         return span

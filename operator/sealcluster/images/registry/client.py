@@ -1,4 +1,4 @@
-"""Pulls manifests and blobs from registries. Resumes broken downloads and verifies the content while it arrives."""
+"""Pulls and pushes manifests and blobs. Resumes broken downloads and verifies the content while it arrives."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import stamina
 from yarl import URL
 
 from sealcluster.images.digest import hex_of
-from sealcluster.images.errors import DigestMismatch, ImageCorrupt, RegistryUnavailable
+from sealcluster.images.errors import DigestMismatch, ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable
 from sealcluster.images.manifest import INDEX_TYPES, MANIFEST_TYPES, Descriptor, load_json
 from sealcluster.images.reference import RegistryReference
 from sealcluster.images.registry.transport import Login, Transport, read_capped
@@ -146,6 +146,41 @@ class RegistryClient:
         async for attempt in self._retries():
             with attempt:
                 async with self._transport.request("GET", url, login, {"Range": "bytes=0-0"}, what):
+                    pass
+
+    async def has_blob(self, ref: RegistryReference, blob: Descriptor, credentials: tuple[str, str] | None) -> bool:
+        """Return whether the repository has a blob. Some registries refuse to answer for a repository that does not exist yet."""
+        url = self._transport.url(ref.host, f"{ref.repository}/blobs/sha256:{blob.digest}")
+        try:
+            async for attempt in self._retries():
+                with attempt:
+                    async with self._transport.request("HEAD", url, Login(ref.host, ref.repository, credentials), {}, str(ref)):
+                        pass
+        except (ImageNotFound, ImageAuthFailed):
+            return False
+        return True
+
+    async def put_blob(self, ref: RegistryReference, blob: Descriptor, credentials: tuple[str, str] | None) -> None:
+        """Upload a blob of the store."""
+        what, login = f"{ref} (blob {blob.digest[:12]})", Login(ref.host, ref.repository, credentials)
+        start = self._transport.url(ref.host, f"{ref.repository}/blobs/uploads/")
+        async for attempt in self._retries():
+            with attempt:
+                async with self._transport.request("POST", start, login, {}, what, b"") as response:
+                    url = self._transport.upload_target(response, login, what).extend_query(digest=f"sha256:{blob.digest}")
+                headers = {"Content-Type": "application/octet-stream"}
+                async with self._transport.request("PUT", url, login, headers, what, self._store.path(blob.digest)):
+                    pass
+
+    async def put_manifest(
+        self, ref: RegistryReference, tag_or_digest: str, media_type: str, data: bytes, credentials: tuple[str, str] | None
+    ) -> None:
+        """Upload a manifest or index."""
+        url = self._transport.url(ref.host, f"{ref.repository}/manifests/{tag_or_digest}")
+        login = Login(ref.host, ref.repository, credentials)
+        async for attempt in self._retries():
+            with attempt:
+                async with self._transport.request("PUT", url, login, {"Content-Type": media_type}, str(ref), data):
                     pass
 
     async def _download(self, download: _Download) -> None:

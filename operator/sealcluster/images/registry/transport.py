@@ -9,8 +9,9 @@ import re
 import ssl
 import time
 from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import aiohttp
 from yarl import URL
@@ -92,33 +93,45 @@ class Transport:
 
     @asynccontextmanager
     async def request(
-        self, method: str, url: URL, login: Login, headers: Mapping[str, str], what: str
+        self, method: str, url: URL, login: Login, headers: Mapping[str, str], what: str, body: bytes | Path | None = None
     ) -> AsyncIterator[aiohttp.ClientResponse]:
-        """Yield the response if its status is 200, 206 or 416. Raises one of our errors otherwise."""
+        """Yield the response if its status is 200, 206 or 416, or for an upload 201 or 202. Raises one of our errors otherwise."""
         allowed = self._settings.allow_local_addresses or is_listed(self.url(login.host, ""), self._settings.plain_http)
         if not allowed and is_local_address(url.host or ""):
             raise _local_address_refused(what, login.host)
         with _TranslateErrors(what, login.host):
-            response = await self._send(method, url, login, headers, what)
+            response = await self._send(method, url, login, headers, what, body)
             try:
                 if response.status == 401:
                     challenges = parse_challenges(response.headers.getall("WWW-Authenticate", []))
                     response.release()
                     await self._log_in(challenges, login, what)
-                    response = await self._send(method, url, login, headers, what)
-                if response.status not in (200, 206, 416):
+                    response = await self._send(method, url, login, headers, what, body)
+                if response.status not in ((200, 206, 416) if body is None else (201, 202)):
                     raise await self._status_error(response, login, what)
                 yield response
             finally:
                 response.close()
 
-    async def _send(self, method: str, url: URL, login: Login, headers: Mapping[str, str], what: str) -> aiohttp.ClientResponse:
+    def upload_target(self, response: aiohttp.ClientResponse, login: Login, what: str) -> URL:
+        """Return the URL to which the registry wants the content of an upload."""
+        if "Location" not in response.headers:
+            raise RegistryUnavailable(f"pulling {what}: {login.host} names no place for the upload")
+        return self._redirect_target(response.url, response.headers["Location"], login, what)
+
+    async def _send(
+        self, method: str, url: URL, login: Login, headers: Mapping[str, str], what: str, body: bytes | Path | None
+    ) -> aiohttp.ClientResponse:
         authorization, origin = self._authorization(login), url.origin()
+        if not is_listed(url, (login.host,)):
+            authorization = None  # a registry has named another host for an upload
         for _ in range(_REDIRECTS + 1):
             sent = dict(headers)
             if authorization and url.origin() == origin:
                 sent["Authorization"] = authorization  # never to the target of a redirect
-            response = await self._session(url, login).request(method, url, headers=sent, allow_redirects=False, proxy=self._proxy(url))
+            with body.open("rb") if isinstance(body, Path) else nullcontext(body) as data:
+                session = self._session(url, login)
+                response = await session.request(method, url, headers=sent, data=data, allow_redirects=False, proxy=self._proxy(url))
             location = response.headers.get("Location")
             if response.status not in (301, 302, 303, 307, 308) or not location:
                 return response

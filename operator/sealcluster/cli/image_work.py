@@ -1,0 +1,219 @@
+"""Carries out the subcommands of `sealcluster image`, with the store and the network settings that `run` uses."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import TypeVar
+
+import typer
+
+from sealcluster.cli import errors
+from sealcluster.cli.context import Context, emit, show
+from sealcluster.cli.environment import network_settings
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.build_spec import image_name, image_reference
+from sealcluster.cli.input.pod_network import Network, with_pod_network
+from sealcluster.cli.options import Format, RegistryOptions
+from sealcluster.cli.output import images as output
+from sealcluster.cli.state.records import Settings
+from sealcluster.core.builtin import Origin, is_built_in
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.images import VERSION, ImageInfo, version_numbers
+from sealcluster.core.ports import PullAuth
+from sealcluster.core.upgrade_path import minors_between
+from sealcluster.core.view import ARCHITECTURES
+from sealcluster.images.assembly import export
+from sealcluster.images.assembly.directory import build_directory
+from sealcluster.images.assembly.export import Images, Saved
+from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.builtin.check import check_sources
+from sealcluster.images.builtin.recipe import load_recipe
+from sealcluster.images.errors import ImageAuthFailed
+from sealcluster.images.reference import RegistryReference, parse_reference
+from sealcluster.images.service import ImageService
+from sealcluster.images.settings import ImageSettings
+from sealcluster.kube.secret_data import DOCKER_CONFIG_KEY, registry_auths
+
+T = TypeVar("T")
+_DOCKER_CONFIG = "~/.docker/config.json"
+
+
+@dataclass(frozen=True)
+class ImageWork:
+    """One command with its shared options."""
+
+    context: Context
+    registries: RegistryOptions
+    format: Format
+    architectures: Sequence[str]
+    """Empty: the command's default."""
+    recipe: int
+    auth_file: Path | None
+
+    def build(self, source: str, file: Path | None, tag: str | None) -> None:
+        """Builds a built-in image or a directory. A name without a version is a directory if there is one."""
+        directory = Path(source)
+        if is_built_in(source) and not (":" not in source and directory.is_dir()):
+            if tag:
+                raise _invalid("reading --tag: a built-in image keeps its name", "to name it otherwise, use `sealcluster image push`")
+            target = file or Path(f"{source.replace(':', '-')}.tar")
+            self._save(source, target, lambda _, shop: export.collect(shop, source, self.architectures, self.recipe))
+            return
+        if not directory.is_dir():
+            raise _invalid(f"building {source}: there is no such directory", "name a directory, kubernetes:vX.Y.Z or flannel:vX.Y.Z")
+        name = tag or image_name(directory.resolve().name)
+        parse_reference(name)
+        archive = file or Path(f"{image_name(name)}.tar")
+
+        async def images(_: ImageService, shop: Workshop) -> Images:
+            built = await build_directory(shop, directory, name, self.architectures or ARCHITECTURES[:1], [archive], print_message)
+            return {name: {arch: await export.assembled(shop, info) for arch, info in built.items()}}
+
+        self._save(name, archive, images)
+
+    def bundle(self, texts: Sequence[str], file: Path, upgrade_from: str | None, network: Network | None) -> None:
+        """Writes all images, and those on the way to the first one, to one archive."""
+        if file.suffix != ".tar":
+            raise _invalid(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
+        refs = with_pod_network([image_reference(text, "oci-archive") for text in texts], network, ())
+
+        async def images(service: ImageService, shop: Workshop) -> Images:
+            steps = await _steps(service, shop.auth, refs[0], upgrade_from) if upgrade_from is not None else []
+            found: Images = {}
+            for ref in (*refs, *steps):
+                for name, image in (await export.collect(shop, ref, self.architectures, self.recipe)).items():
+                    if not name or found.setdefault(name, image) != image:
+                        problem = f"another image is named {name} too" if name else "its image has no name"
+                        raise _invalid(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")
+            return found
+
+        self._save(file.name, file, images)
+
+    def inspect(self, text: str) -> None:
+        """Shows an image."""
+        ref = image_reference(text, "oci-archive")
+
+        async def work(service: ImageService, shop: Workshop) -> list[ImageInfo]:
+            wanted = self.architectures or ARCHITECTURES[:1]
+            return [await service.resolve(image_name(ref), ref, arch, shop.auth, _report, origin=Origin(self.recipe)) for arch in wanted]
+
+        documents = [output.document(info) for info in self._run(ref, work)]
+        if self.format is Format.TEXT:
+            show([line for document in documents for line in (*output.lines(document), "")][:-1])
+        else:
+            emit({"images": documents}, self.format)
+
+    def push(self, text: str, target_text: str) -> None:
+        """Pushes one image with all its architectures."""
+        target = parse_reference(target_text)
+        if not isinstance(target, RegistryReference) or target.digest or "/" not in target_text:
+            raise _invalid(f"pushing to {target_text}: it does not name a tag in a registry", "write REGISTRY/REPOSITORY:TAG")
+        ref = image_reference(text, "oci-archive")
+
+        async def work(service: ImageService, shop: Workshop) -> tuple[str, list[Saved]]:
+            images = await export.collect(shop, ref, self.architectures, self.recipe)
+            if len(images) > 1:
+                raise _invalid(f"pushing {ref}: the archive contains {', '.join(images)}", f"name one: {ref}:{next(iter(images))}")
+            [image] = images.values()
+            return await service.push(shop, image, target), export.listing({str(target): image})
+
+        digest, pushed = self._run(str(target), work)
+        if self.format is Format.TEXT:
+            show([*output.listing(pushed), f"pushed {target}@{digest}"])
+        else:
+            emit({"digest": digest, "images": [asdict(image) for image in pushed]}, self.format)
+
+    def check(self, refs: Sequence[str]) -> None:
+        """Checks all sources, and exits with a code that tells the result."""
+        for ref in refs:
+            if not is_built_in(ref):
+                raise _invalid(f"checking {ref}: it is not a built-in image", "name kubernetes:vX.Y.Z or flannel:vX.Y.Z")
+        recipe = load_recipe(self.recipe)
+        findings = self._run("sources", lambda _, shop: check_sources(shop, recipe, refs, self.architectures or ARCHITECTURES))
+        if self.format is Format.TEXT:
+            show(output.findings(findings))
+        else:
+            emit({"sources": [{**asdict(finding), "remedy": errors.cli_remedy(finding.remedy)} for finding in findings]}, self.format)
+        raise typer.Exit(errors.BLOCKED if any(finding.problem for finding in findings) else 0)
+
+    def _save(self, name: str, file: Path, images: Callable[[ImageService, Workshop], Awaitable[Images]]) -> None:
+        if not file.absolute().parent.is_dir():
+            raise _invalid(f"writing {file}: there is no directory {file.parent}", "create it, or correct --file")
+        if file.exists() and not file.is_file():
+            raise _invalid(f"writing {file}: it is not a regular file", "name a file with --file")
+
+        async def work(service: ImageService, shop: Workshop) -> list[Saved]:
+            return await export.save(shop, await images(service, shop), file)
+
+        saved = self._run(name, work)
+        if self.format is Format.TEXT:
+            show([*output.listing(saved), f"wrote {file}"])
+        else:
+            emit({"file": str(file), "images": [asdict(image) for image in saved]}, self.format)
+
+    def _run(self, name: str, work: Callable[[ImageService, Workshop], Awaitable[T]]) -> T:
+        settings, auth = self._settings(), self._logins()
+
+        async def session() -> T:
+            service = ImageService(settings)
+            try:
+                async with service.workshop(name, auth, _report) as shop:
+                    return await work(service, shop)
+            finally:
+                await service.close()
+
+        try:
+            return self.context.environment.run(session())
+        except ImageAuthFailed as error:
+            if "pullSecretRefs" in error.remedy:
+                error.remedy = f"check the name, and put a login for the registry into {self.auth_file or _DOCKER_CONFIG} or --auth-file"
+            raise
+
+    def _settings(self) -> ImageSettings:
+        options = self.registries
+        settings = Settings().updated(options.insecure_registry, options.registry_ca, options.mirror)
+        mirror, proxy, no_proxy = network_settings(settings)
+        self.context.common.root.mkdir(mode=0o700, parents=True, exist_ok=True)
+        return ImageSettings(
+            store=self.context.common.root / ".store",
+            plain_http=frozenset(settings.insecure_registries),
+            extra_ca=Path(settings.registry_ca).read_text(errors="replace") if settings.registry_ca else "",
+            proxy=proxy,
+            no_proxy=frozenset(no_proxy),
+            mirror=mirror,
+        )
+
+    def _logins(self) -> PullAuth:
+        file = self.auth_file or Path(_DOCKER_CONFIG).expanduser()
+        if self.auth_file is None and not (file.is_file() and b'"auths"' in file.read_bytes()):
+            return PullAuth()
+        try:
+            return PullAuth(registry_auths([(str(file), {DOCKER_CONFIG_KEY: file.read_bytes()})]))
+        except TerminalError:
+            raise _invalid(f"reading {file}: it is not a list of logins", "write it with `docker login` or `podman login`") from None
+
+
+async def _steps(service: ImageService, auth: PullAuth, root: str, oldest: str) -> list[str]:
+    """Returns the images of all minor versions between the oldest one in a cluster and that of `root`."""
+    given = re.fullmatch(r"v?(1\.[0-9]{1,3})(\.[0-9]{1,3})?", oldest)
+    wanted = VERSION.search(root.partition("@")[0].rpartition(":")[2])
+    if given is None:
+        raise _invalid(f"reading --upgrade-from: {oldest!a} is not a version", "write it as v1.34.3")
+    if wanted is None or version_numbers(wanted[0]) < version_numbers(f"{given[1]}.0"):
+        raise _invalid(f"reading --upgrade-from: the tag of {root} is no version after {oldest}", "name the new root file system first")
+    minors = minors_between(f"{given[1]}.0", (), wanted[0])
+    known = await service.newest_patches(root, auth) if minors else {}
+    if missing := [number for number in minors if number not in known]:
+        raise _invalid(f"bundling the way to {root}: its source names no release of {', '.join(missing)}", "list these images yourself")
+    return [known[number] for number in minors]
+
+
+def _report(line: str) -> None:
+    typer.echo(line, err=True)
+
+
+def _invalid(message: str, remedy: str) -> TerminalError:
+    return TerminalError(message, reason="InvalidSpec", remedy=remedy)

@@ -1,0 +1,65 @@
+"""The results of `sealcluster image`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from typing import Any
+
+from sealcluster.cli.errors import cli_remedy
+from sealcluster.cli.output.columns import columns, table
+from sealcluster.core.builtin import inputs_of, recipe_of
+from sealcluster.core.images import ImageInfo
+from sealcluster.images.assembly.export import Saved
+from sealcluster.images.builtin.check import Finding
+
+INDENT = "  "
+
+
+def document(info: ImageInfo) -> dict[str, Any]:
+    """Returns what `inspect` says of an image."""
+    return {
+        "ref": info.ref,
+        "digest": info.digest,
+        "arch": info.arch,
+        "type": info.type,
+        "version": info.version,
+        "recipe": recipe_of(info) or None,
+        "size": sum(part.size for part in (*info.parts, *info.registry.blobs)),
+        "labels": dict(info.labels),
+        "env": dict(info.env),
+        "commands": list(info.commands),
+        "containerImages": sorted(f"{repository}:{tag}" for repository, tag in info.registry.tags()),
+        "builtFrom": [asdict(item) for item in inputs_of(info)],
+    }
+
+
+def lines(image: Mapping[str, Any]) -> list[str]:
+    """Returns a `document` as text."""
+    facts = [[f"{key}:", str(image[key])] for key in ("ref", "digest", "arch", "type", "version", "recipe") if image[key]]
+    sections = {
+        "labels": [[f"{key}={value}"] for key, value in image["labels"].items()],
+        "env": [[f"{key}={value}"] for key, value in image["env"].items()],
+        "commands": [[command] for command in image["commands"]],
+        "container images": [[name] for name in image["containerImages"]],
+        "built from": [[item["digest"][:19], item["source"]] for item in image["builtFrom"]],
+    }
+    found = columns([*facts, ["size:", f"{image['size'] / (1 << 20):.1f} MiB"]])
+    for title, rows in sections.items():
+        if rows:
+            found += [f"{title}:", *columns(rows, INDENT)]
+    return [line if line.isprintable() else ascii(line)[1:-1] for line in found]  # an image must not control the terminal
+
+
+def listing(images: Sequence[Saved]) -> list[str]:
+    """Returns a table of images."""
+    return table(["IMAGE", "ARCH", "DIGEST"], [[image.name, image.arch, image.digest] for image in images])
+
+
+def findings(results: Sequence[Finding]) -> list[str]:
+    """Returns a line for each source, and after them each remedy once."""
+    found = []
+    for result in results:
+        found += [f"FAILED  {result.source}", f"        {result.problem}"] if result.problem else [f"ok      {result.source}"]
+    found.append(f"{sum(not result.problem for result in results)} of {len(results)} sources are fine")
+    return [*found, *dict.fromkeys(f"remedy: {cli_remedy(result.remedy)}" for result in results if result.remedy)]

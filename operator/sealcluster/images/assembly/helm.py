@@ -1,0 +1,82 @@
+"""Renders Helm charts, to find their container images. Uses the `helm` on the PATH, or else downloads one for this computer."""
+
+from __future__ import annotations
+
+import asyncio
+import platform
+import shutil
+import sys
+from collections.abc import AsyncIterator
+from contextlib import ExitStack, asynccontextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from sealcluster.images.assembly.files import fetch_programs
+from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.builtin.recipe import load_recipe
+from sealcluster.images.errors import InvalidReference
+
+_KUBERNETES = "v1.37.0"
+"""The version that charts are rendered for. Helm's own default is older than many charts allow."""
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+_SECONDS = 300
+
+
+@dataclass(frozen=True, slots=True)
+class Chart:
+    """A chart of an image. Paths are relative to the image's root."""
+
+    release: str
+    path: str
+    values: str = ""
+
+    @property
+    def arguments(self) -> list[str]:
+        """What `helm template` and `helm upgrade` have in common."""
+        return [self.release, self.path, "--namespace", self.release, *(["--values", self.values] if self.values else [])]
+
+
+@asynccontextmanager
+async def helm_program(shop: Workshop) -> AsyncIterator[str]:
+    """Yield the path of Helm."""
+    if found := shutil.which("helm"):
+        yield found
+        return
+    arch = _ARCHITECTURES.get(platform.machine(), platform.machine())
+    linux = next(download for download in load_recipe().downloads(f"kubernetes:{_KUBERNETES}", arch) if download.name == "helm")
+    url, checksum, member = (text.replace("linux", sys.platform) for text in (linux.url, linux.checksum, *linux.members))
+    download = replace(linux, url=url, checksum=checksum, members={member: "helm"})
+    with ExitStack() as stack:
+        span = (await fetch_programs(shop, download, await shop.sources.checksum(checksum, url), stack))["helm"]
+        program = stack.enter_context(shop.store.scratch())
+        await shop.run(_extract, span.path, span.offset, span.size, program)
+        yield str(program.absolute())
+
+
+async def render_chart(helm: str, directory: Path, chart: Chart) -> str:
+    """Return the manifests of a chart, with its hooks and without its tests."""
+    command = [helm, "template", *chart.arguments, "--kube-version", _KUBERNETES, "--skip-tests"]
+    pipe = asyncio.subprocess.PIPE
+    process = await asyncio.create_subprocess_exec(*command, cwd=directory, stdin=asyncio.subprocess.DEVNULL, stdout=pipe, stderr=pipe)
+    try:
+        out, errors = await asyncio.wait_for(process.communicate(), _SECONDS)
+    except TimeoutError:
+        raise InvalidReference(f"rendering {directory / chart.path}: Helm did not finish in {_SECONDS} seconds") from None
+    finally:
+        if process.returncode is None:
+            process.kill()
+            await process.wait()
+    if process.returncode:
+        raise InvalidReference(
+            f"rendering {directory / chart.path}: {' '.join(errors.decode(errors='replace').split())[:600]}",
+            remedy=f"correct the chart, or give it values in charts/{chart.release}.values.yaml",
+        )
+    return out.decode(errors="replace")
+
+
+def _extract(tar: Path, offset: int, size: int, program: Path) -> None:
+    with tar.open("rb") as source, program.open("wb") as out:
+        source.seek(offset)
+        shutil.copyfileobj(source, out)
+        out.truncate(size)
+    program.chmod(0o700)

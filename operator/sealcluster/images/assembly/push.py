@@ -1,0 +1,52 @@
+"""Pushes an image of the store to a registry."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+
+from sealcluster.core.errors import SealError
+from sealcluster.core.images import RegistryTree
+from sealcluster.images.assembly.archive_writer import StoredImage, platform_index
+from sealcluster.images.assembly.assemble import write_registry_layer
+from sealcluster.images.assembly.workshop import Workshop, together
+from sealcluster.images.manifest import INDEX_TYPES, Descriptor
+from sealcluster.images.reference import RegistryReference
+from sealcluster.images.registry.client import RegistryClient
+from sealcluster.images.registry.credentials import credentials_for
+
+
+async def push(shop: Workshop, registry: RegistryClient, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
+    """Push the images of all architectures under one tag, and return the digest that it names. The tag comes last, when all else is there."""
+    credentials = credentials_for(shop.auth.auths, target)
+    blobs = {blob: tree for image in images.values() for blob, tree in image.blobs.items()}
+    shop.meter.expect_more(sum(blob.size for blob in blobs))
+
+    async def send(blob: Descriptor, tree: RegistryTree | None) -> None:
+        async with shop.downloads:
+            if not await registry.has_blob(target, blob, credentials):
+                if tree is not None:
+                    await shop.run(_store_layer, shop, blob, tree)
+                await registry.put_blob(target, blob, credentials)
+        shop.meter.add(blob.size)
+
+    try:
+        await together(send(blob, tree) for blob, tree in blobs.items())
+        for image in images.values():
+            data = await shop.run(shop.store.path(image.manifest.digest).read_bytes)
+            name = target.tag if len(images) == 1 else f"sha256:{image.manifest.digest}"
+            await registry.put_manifest(target, name, image.media_type, data, credentials)
+        if len(images) > 1:
+            data = platform_index(images)
+            await registry.put_manifest(target, target.tag, INDEX_TYPES[0], data, credentials)
+    except SealError as error:
+        raise type(error)(error.message.replace("pulling ", "pushing ", 1), remedy=error.remedy) from error
+    return f"sha256:{hashlib.sha256(data).hexdigest()}"
+
+
+def _store_layer(shop: Workshop, blob: Descriptor, tree: RegistryTree) -> None:
+    shop.make_room(blob.size)
+    with shop.store.scratch() as scratch:
+        with scratch.open("wb") as out:
+            written = write_registry_layer(out, tree, shop.store, blob)
+        shop.store.adopt(scratch, written.digest, written.size)

@@ -1,0 +1,74 @@
+"""Checks that every source of a built-in image answers, without downloading the large files."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Sequence
+from dataclasses import dataclass
+
+from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES
+from sealcluster.core.errors import SealError
+from sealcluster.images.assembly.containers import container_reference, find_container
+from sealcluster.images.assembly.workshop import Workshop, together
+from sealcluster.images.builtin import releases
+from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
+from sealcluster.images.builtin.recipe import Download, Recipe
+from sealcluster.images.errors import ImageNotFound
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The result for one source."""
+
+    source: str
+    problem: str = ""
+    remedy: str = ""
+
+
+async def check_sources(shop: Workshop, recipe: Recipe, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
+    """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, and Flannel."""
+    findings = []
+    names = list(refs)
+    if not refs:
+        findings.append(await _finding(releases.stable_address(), _add_newest(shop, names)))
+        names.append(DEFAULT_NETWORK)
+    for ref in names:
+        containers = list(recipe.containers(ref).values())
+        if ref.startswith(f"{KUBERNETES}:"):
+            release = recipe.release(ref)
+            findings.append(await _finding(constants_address(release), _add_kubeadm_images(shop, release, containers)))
+        files = [_finding(download.url, _file(shop, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
+        images = [_finding(f"{text} ({arch})", _container(shop, text, arch)) for arch in architectures for text in containers]
+        findings += await together([*files, *images])
+    return findings
+
+
+async def _finding(source: str, check: Awaitable[None]) -> Finding:
+    try:
+        await check
+    except SealError as error:
+        return Finding(source, error.message, error.remedy)
+    return Finding(source)
+
+
+async def _add_newest(shop: Workshop, names: list[str]) -> None:
+    version = await releases.stable(shop.sources)
+    if not version:
+        raise ImageNotFound(f"reading {releases.stable_address()}: there is no such file", remedy="name the version to check")
+    names.append(f"{KUBERNETES}:{version}")
+
+
+async def _add_kubeadm_images(shop: Workshop, release: str, containers: list[str]) -> None:
+    constants = await shop.sources.read(constants_address(release))
+    containers += kubeadm_images(release, constants.decode(errors="replace")).references
+
+
+async def _file(shop: Workshop, download: Download) -> None:
+    await shop.sources.checksum(download.checksum, download.url)
+    await shop.sources.probe(download.url)
+
+
+async def _container(shop: Workshop, text: str, arch: str) -> None:
+    """Registries send blobs from other hosts than manifests, and a firewall may block only those. So the smallest blob is pulled too."""
+    container = await find_container(shop, container_reference(text), arch)
+    await shop.run(shop.store.hold, container.manifest.config.digest)
+    await shop.sources.blob(container.ref, container.manifest.config, shop.auth, lambda _: None)

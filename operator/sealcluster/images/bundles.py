@@ -1,0 +1,68 @@
+"""Archives with several named images, as `sealcluster image bundle` writes them. In the mirror setting, they stand in for every source."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import replace
+
+from sealcluster.core.builtin import is_built_in
+from sealcluster.core.upgrade_path import newest_patches
+from sealcluster.images.errors import ImageNotFound, InvalidReference
+from sealcluster.images.layers.archive import Archive, find_archive
+from sealcluster.images.reference import ArchiveReference, parse_reference
+from sealcluster.images.settings import ImageSettings
+
+
+def images_in(archive: ArchiveReference, settings: ImageSettings) -> list[ArchiveReference]:
+    """Return a reference for each named image in an uncompressed OCI archive. Blocking."""
+    if not settings.allow_archives:
+        raise InvalidReference(f"opening {archive}: image archives are not allowed", remedy="use an image in a registry")
+    path = find_archive(archive, settings.archive_directory)
+    return [replace(archive, image=name) for name in Archive(path, str(archive), settings.limits).names()]
+
+
+def bundled(settings: ImageSettings) -> list[ArchiveReference]:
+    """Return the images in the archives of the mirror setting. Blocking."""
+    return [image for path in settings.mirror.archives for image in images_in(ArchiveReference("oci-archive", path), settings)]
+
+
+def named(images: Iterable[ArchiveReference], ref: str) -> list[ArchiveReference]:
+    """Return the images that a reference names, in whichever way it is written."""
+    return [image for image in images if _full_name(image.image) == _full_name(ref)]
+
+
+def patches(images: Iterable[ArchiveReference], ref: str) -> dict[str, ArchiveReference]:
+    """Return the newest patch of each minor version among the images of the reference's repository."""
+    repository, _, tag = _full_name(ref).partition("@")[0].rpartition(":")
+    tagged = {}
+    for image in images:
+        other, _, its_tag = _full_name(image.image).rpartition(":")
+        if other == repository:
+            tagged[its_tag] = image
+    return {number: tagged[found] for number, found in newest_patches(tag, tagged).items()}
+
+
+def patches_beside(ref: ArchiveReference, settings: ImageSettings) -> dict[str, str]:
+    """Return the references of the newest patches in the same archive as a named image. Blocking."""
+    if ref.kind != "oci-archive" or not ref.image or not ref.path.endswith(".tar"):
+        return {}
+    return {number: str(image) for number, image in patches(images_in(ref, settings), ref.image).items()}
+
+
+def lacking(settings: ImageSettings, ref: str, arch: str, digest: str, recipe: int) -> ImageNotFound:
+    """Return the error for a built-in image that none of the archives has. Blocking."""
+    names = sorted({image.image for image in bundled(settings)})
+    wanted = f"for {arch}" + (f" by recipe {recipe}" if recipe else "") + (f" with digest {digest}" if digest else "")
+    remedy = f"add an archive that `sealcluster image bundle {ref} --arch {arch}{f' --recipe {recipe}' if recipe else ''}` has written"
+    return ImageNotFound(
+        f"pulling {ref}: {', '.join(settings.mirror.archives)} has no such image {wanted}; it contains {', '.join(names) or 'no named image'}",
+        remedy="keep the archive that the cluster got this image from in the mirror setting" if digest else remedy,
+    )
+
+
+def _full_name(name: str) -> str:
+    if not is_built_in(name):
+        with suppress(InvalidReference):  # other tools give images any name
+            return str(parse_reference(name))
+    return name

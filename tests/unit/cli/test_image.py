@@ -1,0 +1,257 @@
+"""`sealcluster image`, against a mirror and a registry on loopback."""
+
+import asyncio
+import gzip
+import json
+import tarfile
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from typer.testing import CliRunner
+
+from sealcluster.cli.main import app
+from sealcluster.core.ports import PullAuth
+from sealcluster.images.mirror import Mirror
+from sealcluster.images.service import ImageService
+from sealcluster.images.settings import ImageSettings
+from unit.images.builders import files, rootfs
+from unit.images.upstream import ARCHITECTURES, Upstream
+
+KUBERNETES, FLANNEL = "kubernetes:v1.34.3", "flannel:v0.28.11"
+DEPLOYMENT = """apiVersion: apps/v1
+kind: Deployment
+spec:
+  template:
+    spec:
+      containers: [{{name: a, image: "{}"}}]
+"""
+HELM = f"""#!/bin/sh
+[ "$*" = "template web charts/web --namespace web --values charts/web.values.yaml --kube-version v1.37.0 --skip-tests" ] || {{ echo "Error: $*" >&2; exit 1; }}
+echo '{DEPLOYMENT.format("quay.io/acme/web:2")}'
+"""
+
+
+@pytest.fixture
+def upstream() -> Iterator[Upstream]:
+    """In a thread, because each command runs an event loop of its own."""
+    loop, server = asyncio.new_event_loop(), Upstream()
+    loop.run_until_complete(server.__aenter__())
+    thread = threading.Thread(target=loop.run_forever)
+    thread.start()
+    server.add_kubernetes("v1.34.3")
+    server.add_flannel()
+    yield server
+    asyncio.run_coroutine_threadsafe(server.__aexit__(), loop).result()
+    loop.call_soon_threadsafe(loop.stop)
+    thread.join()
+    loop.close()
+
+
+@pytest.fixture
+def image(upstream: Upstream, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """Runs a subcommand, checks its exit code, and returns its JSON or, after a failure, all that it printed."""
+    monkeypatch.chdir(tmp_path)
+
+    def run(*words: str, code: int = 0, state: str = "state", text: bool = False):
+        env = {
+            "SEALCLUSTER_STATE": state,
+            "SEALCLUSTER_MIRROR": upstream.url,
+            "HOME": str(tmp_path),
+            "PATH": "",
+            "REGISTRY_AUTH_FILE": None,
+        }
+        plain = text or code
+        result = CliRunner().invoke(
+            app, ["image", *words, "--insecure-registry", upstream.address, *([] if plain else ["-ojson"])], env=env
+        )
+        assert result.exit_code == code, result.output
+        return result.output if plain else json.loads(result.stdout)
+
+    return run
+
+
+def directory(content: dict[str, str | bytes]) -> str:
+    for path, data in content.items():
+        Path("app", path).parent.mkdir(parents=True, exist_ok=True)
+        Path("app", path).write_bytes(data if isinstance(data, bytes) else data.encode())
+    return "app"
+
+
+def digests(result) -> dict[tuple[str, str], str]:
+    return {(entry["name"], entry["arch"]): entry["digest"] for entry in result["images"]}
+
+
+def test_build_writes_the_same_archive_everywhere_and_only_once(image) -> None:
+    first = image("build", KUBERNETES)
+    file = Path(first["file"])
+    written = file.stat().st_ino
+    assert image("build", KUBERNETES) == first
+    assert (file.name, file.stat().st_ino) == ("kubernetes-v1.34.3.tar", written)
+    image("build", KUBERNETES, "--file", "other.tar", state="other")
+    assert Path("other.tar").read_bytes() == file.read_bytes()
+    [shown] = image("inspect", file.name, state="third")["images"]
+    assert (shown["digest"], shown["recipe"] > 0) == (first["images"][0]["digest"], True)
+    assert "dl.k8s.io/release/v1.34.3/bin/linux/amd64/kubelet" in image("inspect", KUBERNETES, text=True)
+
+
+def test_damage_in_the_store_never_gets_into_an_archive(image) -> None:
+    manifest = image("build", KUBERNETES, "--file", "good.tar")["images"][0]["digest"]
+    blobs = Path("state/.store/blobs")
+    layer = json.loads((blobs / manifest.removeprefix("sha256:")).read_text())["layers"][0]
+    (blobs / layer["digest"].removeprefix("sha256:")).write_bytes(bytes(layer["size"]))
+    assert "damaged content was removed" in image("build", KUBERNETES, "--file", "again.tar", code=3)
+    assert [path.name for path in Path().glob("*again*")] == []
+    image("build", KUBERNETES, "--file", "again.tar")
+    assert Path("again.tar").read_bytes() == Path("good.tar").read_bytes()
+
+
+def test_a_directory_brings_the_images_of_manifests_templates_charts_and_lists(image, upstream: Upstream) -> None:
+    for ref in ("docker.io/library/nginx:1", "quay.io/acme/web:2", "ghcr.io/acme/worker:3", "ghcr.io/acme/started-later:4"):
+        upstream.add_container(ref)
+    for arch in ARCHITECTURES:
+        for system in ("linux", "darwin"):
+            helm = gzip.compress(files({f"{system}-{arch}/helm": HELM}))
+            upstream.add_file(f"get.helm.sh/helm-v3.22.1-{system}-{arch}.tar.gz", helm, ".sha256sum")
+    source = directory(
+        {
+            "image.yaml": 'env: {tag: "3"}\nimages: [ghcr.io/acme/started-later:4]\n',
+            "manifests/a.yaml": "\ufeff" + DEPLOYMENT.format("nginx:1").replace("\n", "\r\n"),
+            "manifests/b/c.yaml.tmpl": DEPLOYMENT.format("ghcr.io/acme/worker:{{ .tag }}"),
+            "manifests/database.yaml": "kind: Database\nspec: {image: acme/database:5}\n",
+            "charts/web/Chart.yaml": "name: web\n",
+            "charts/web.values.yaml": "",
+            ".git/config": "secret",
+        }
+    )
+    assert "database.yaml names the image 'acme/database:5', which is not packed" in image("build", source, text=True)
+    [shown] = image("inspect", "app.tar", state="other")["images"]
+    assert shown["containerImages"] == ["acme/started-later:4", "acme/web:2", "acme/worker:3", "library/nginx:1"]
+    assert shown["commands"] == [
+        "helm upgrade --install web charts/web --namespace web --values charts/web.values.yaml --create-namespace",
+        "kubectl apply --server-side --force-conflicts --recursive --filename manifests",
+    ]
+    assert b"secret" not in Path("app.tar").read_bytes()
+    Path("app/charts/web.values.yaml").unlink()
+    assert "rendering app/charts/web: Error: template web" in image("build", source, code=2)
+
+
+def test_an_image_that_is_pinned_by_digest_keeps_its_index(image, upstream: Upstream) -> None:
+    index = upstream.add_container("quay.io/cilium/cilium:v1")
+    image("build", directory({"manifests/a.yaml": DEPLOYMENT.format(f"quay.io/cilium/cilium:v1@{index}")}))
+    with tarfile.open("app.tar") as archive:
+        last = archive.extractfile(archive.getmembers()[-1])
+        with tarfile.open(fileobj=last) as layer:
+            names = layer.getnames()
+    hexadecimal = index.removeprefix("sha256:")
+    assert f"registry/docker/registry/v2/repositories/cilium/cilium/_manifests/revisions/sha256/{hexadecimal}/link" in names
+    assert f"registry/docker/registry/v2/blobs/sha256/{hexadecimal[:2]}/{hexadecimal}/data" in names
+    assert len([name for name in names if "/revisions/" in name and name.endswith("/link")]) == 2
+
+
+@pytest.mark.parametrize(
+    ("content", "code", "message"),
+    [
+        ({"README.md": ""}, 2, "nothing to install"),
+        ({"manifests/a.yaml": "a: [\n"}, 2, "app/manifests/a.yaml: the manifest is not YAML in line 2"),
+        ({"manifests/a.yaml": b"\xff\xfe"}, 2, "not UTF-8"),
+        ({"manifests/a.yaml.tmpl": DEPLOYMENT.format("acme/a:{{ .unset }}")}, 2, "give its variables defaults in image.yaml"),
+        ({"manifests/a.yaml.tmpl": "{{ if }}"}, 2, "rendering app/manifests/a.yaml.tmpl:1"),
+        ({"manifests/a.yaml": DEPLOYMENT.format("acme/missing:1")}, 3, "docker.io/acme/missing:1"),
+        ({"image.yaml": "image: [a]"}, 2, "unknown field 'image'"),
+        ({"image.yaml": "env: {version: 1.10}"}, 2, "env.version must be text"),
+        ({"image.yaml": "cmd: kubectl apply"}, 2, "cmd must be a list"),
+        ({"Kubefile": "FROM scratch"}, 2, "move its LABEL, ENV and CMD"),
+        ({"image.yaml": "cmd: []\nimages: [docker.io/a/b:1, quay.io/a/b:1]"}, 3, "the cluster's registry knows both as a/b:1"),
+    ],
+)
+def test_a_bad_directory_is_named_and_nothing_is_written(image, upstream: Upstream, content, code: int, message: str) -> None:
+    upstream.add_container("docker.io/a/b:1")
+    upstream.add_container("quay.io/a/b:1")
+    assert message in image("build", directory(content), code=code)
+    assert not Path("app.tar").exists()
+
+
+def test_a_link_out_of_the_directory_is_refused(image, tmp_path: Path) -> None:
+    directory({"image.yaml": "cmd: []"})
+    (tmp_path / "key").write_text("secret")
+    Path("app/key").symlink_to(tmp_path / "key")
+    assert "app/key is not a regular file in it" in image("build", "app", code=2)
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (("build", "nowhere"), "there is no such directory"),
+        (("build", KUBERNETES, "--file", "missing/k.tar"), "there is no directory missing"),
+        (("build", KUBERNETES, "--mirror", "files.example"), "neither a URL nor an archive"),
+        (("bundle", KUBERNETES, "--file", "site"), "end in .tar"),
+        (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.35.0"), "is no version after v1.35.0"),
+        (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.31.0"), "names no release of v1.32, v1.33"),
+        (("push", KUBERNETES, "kubernetes:v1"), "REGISTRY/REPOSITORY:TAG"),
+        (("check", "registry.example/app:v1"), "not a built-in image"),
+    ],
+)
+def test_bad_arguments(image, words, message: str) -> None:
+    assert message in image(*words, code=2)
+
+
+def test_a_bundle_serves_a_creation_and_an_upgrade_without_any_source(image, upstream: Upstream, tmp_path: Path) -> None:
+    for version in ("v1.35.2", "v1.36.1"):
+        upstream.add_kubernetes(version)
+    upstream.add_images("acme/tool", "v1", [rootfs(labels={})])
+    tool = f"{upstream.address}/acme/tool:v1"
+    image("build", directory({"image.yaml": "cmd: ['true']"}), "--tag", "registry.example/app:v1")
+    bundled = digests(
+        image("bundle", "kubernetes:v1.36.1", tool, "app.tar", "--network=flannel", "--upgrade-from=v1.33.4", "--file=site.tar")
+    )
+    assert [name for name, _ in bundled] == [
+        "kubernetes:v1.36.1",
+        FLANNEL,
+        tool,
+        "registry.example/app:v1",
+        KUBERNETES,
+        "kubernetes:v1.35.2",
+    ]
+    upstream.requests.clear()
+
+    async def at_the_site() -> None:
+        service = ImageService(ImageSettings(tmp_path / "site", archive_directory=tmp_path, mirror=Mirror.parse(["site.tar"])))
+        try:
+            for (ref, arch), digest in bundled.items():
+                assert (await service.resolve("image", ref, arch, PullAuth())).digest == digest
+            steps = {"v1.34": KUBERNETES, "v1.35": "kubernetes:v1.35.2", "v1.36": "kubernetes:v1.36.1"}
+            assert await service.newest_patches("kubernetes:v1.36.1", PullAuth()) == steps
+            by_file = await service.newest_patches("oci-archive:site.tar:kubernetes:v1.36.1", PullAuth())
+            assert by_file == {minor: f"oci-archive:site.tar:{ref}" for minor, ref in steps.items()}
+        finally:
+            await service.close()
+
+    asyncio.run(at_the_site())
+    assert not upstream.requests
+    lacking = image("inspect", KUBERNETES, "--arch=arm64", "--mirror=site.tar", code=3, state="other")
+    assert "has no such image for arm64; it contains" in lacking
+
+
+def test_push_keeps_the_digests_and_sends_each_blob_once(image, upstream: Upstream) -> None:
+    built = digests(image("build", KUBERNETES, "--arch=amd64", "--arch=arm64", "--file=k.tar"))
+    target = f"{upstream.address}/platform/kubernetes:v1.34.3"
+    upstream.auth = "basic"
+    assert "put a login for the registry into ~/.docker/config.json" in image("push", "k.tar", target, code=3)
+    Path(".docker").mkdir()
+    Path(".docker/config.json").write_text(json.dumps({"auths": {upstream.address: {"username": "user", "password": "pa:ss"}}}))
+    image("push", KUBERNETES, target)
+    image("push", "k.tar", target, state="other")
+    uploads = upstream.requests["upload"]
+    image("push", "k.tar", target)
+    assert upstream.requests["upload"] == uploads
+    pulled = image("inspect", target, "--arch=amd64", "--arch=arm64", state="third")["images"]
+    assert [entry["digest"] for entry in pulled] == list(built.values())
+
+
+def test_check_names_every_source_that_fails(image, upstream: Upstream) -> None:
+    assert not any(entry["problem"] for entry in image("check")["sources"])
+    del upstream.files["get.helm.sh/helm-v3.22.1-linux-arm64.tar.gz"], upstream.tagged["registry.k8s.io/pause"]
+    failed = [line.split(maxsplit=1)[1] for line in image("check", code=3).splitlines() if line.startswith("FAILED")]
+    assert failed == ["get.helm.sh/helm-v3.22.1-linux-arm64.tar.gz", *(f"registry.k8s.io/pause:3.10.1 ({arch})" for arch in ARCHITECTURES)]
