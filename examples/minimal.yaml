@@ -5,8 +5,8 @@ metadata:
   name: minimal
 spec:
   images:
-  - {name: kubernetes, ref: "registry.example/kubernetes:v1.34.4"}
-  - {name: network, ref: "registry.example/cilium:v1.18.2"}
+  - {name: kubernetes, ref: "kubernetes:v1.37.3"}
+  - {name: flannel, ref: "flannel:v0.28.11"}
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
     hostKeys: {policy: TrustOnFirstUse}

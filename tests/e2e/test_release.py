@@ -48,7 +48,8 @@ def test_the_quickstart_makes_a_cluster_from_a_release(site):
     def describe(name, machine):
         hosts = [("10.0.0.11-10.0.0.13", machine.address), (" --nodes 10.0.0.21,10.0.0.22", "")]
         names = ("--name demo > demo.yaml", f"--name {name} > {name}.yaml")
-        enter(shown("sealcluster gen", registry, *hosts, names, ("calico:v3.30.1", "lab-cni:v1")))
+        images = ("kubernetes:v1.37.3", f"{here.registry.address}/kubernetes:{KUBERNETES} {here.registry.address}/lab-cni:v1")
+        enter(shown("sealcluster gen", *hosts, names, images))
         document = yaml.safe_load(enter(f"cat {name}.yaml"))
         document["spec"]["kubeadm"] = LAB_KUBEADM
         enter(f"cat > {name}.yaml <<'END'\n{yaml.safe_dump(document)}\nEND")

@@ -1,0 +1,37 @@
+"""A released recipe never changes: an operator with an empty store builds the images of running clusters from it again."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+from sealcluster.images.builtin import recipe
+
+RELEASED = Path(__file__).parents[2] / "golden/recipes.json"
+
+
+def fingerprints() -> dict[str, str]:
+    return {f"r{revision}": recipe.load_recipe(revision).fingerprint() for revision in recipe.revisions()}
+
+
+def test_released_recipes_are_unchanged() -> None:
+    """UPDATE_GOLDEN=1 adds the recipes that are new in a release. It never replaces an entry."""
+    released, present = json.loads(RELEASED.read_text()), fingerprints()
+    if os.environ.get("UPDATE_GOLDEN"):
+        released = {**present, **released}
+        RELEASED.write_text(json.dumps(released, indent=2) + "\n")
+    changed = [name for name, fingerprint in released.items() if present.get(name) != fingerprint]
+    assert changed == [], "undo the change, and make it in a copy of the folder with the next number"
+    assert set(list(present)[:-1]) <= set(released), "only the newest recipe may be unreleased"
+
+
+def test_every_edit_changes_the_fingerprint(tmp_path: Path, monkeypatch) -> None:
+    folder = shutil.copytree(recipe.RECIPES, tmp_path / "recipes") / "r1"
+    seen = [fingerprints()["r1"]]
+    monkeypatch.setattr(recipe, "RECIPES", folder.parent)
+    assert fingerprints()["r1"] == seen[0]
+    script = folder / "kubernetes/scripts/init.sh"
+    for edit in (lambda: script.write_text("true\n"), lambda: script.rename(script.with_name("other.sh")), (folder / "etc").touch):
+        edit()
+        seen.append(fingerprints()["r1"])
+    assert len(set(seen)) == len(seen)
