@@ -10,10 +10,12 @@ from typing import TypeVar
 
 import typer
 
+from sealcluster.api import Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import network_settings
 from sealcluster.cli.errors import print_message
+from sealcluster.cli.input import text_files
 from sealcluster.cli.input.build_spec import image_name, image_reference
 from sealcluster.cli.input.pod_network import Network, with_pod_network
 from sealcluster.cli.options import Format, RegistryOptions
@@ -180,7 +182,7 @@ class ImageWork:
         return ImageSettings(
             store=self.context.common.root / ".store",
             plain_http=frozenset(settings.insecure_registries),
-            extra_ca=Path(settings.registry_ca).read_text(errors="replace") if settings.registry_ca else "",
+            extra_ca=text_files.read(Path(settings.registry_ca)) if settings.registry_ca else "",
             proxy=proxy,
             no_proxy=frozenset(no_proxy),
             mirror=mirror,
@@ -190,8 +192,9 @@ class ImageWork:
         file = self.auth_file or Path(_DOCKER_CONFIG).expanduser()
         if self.auth_file is None and not (file.is_file() and b'"auths"' in file.read_bytes()):
             return PullAuth()
+        text = text_files.read(file)
         try:
-            return PullAuth(registry_auths([(str(file), {DOCKER_CONFIG_KEY: file.read_bytes()})]))
+            return PullAuth(registry_auths([(str(file), {DOCKER_CONFIG_KEY: text.encode()})]))
         except TerminalError:
             raise _invalid(f"reading {file}: it is not a list of logins", "write it with `docker login` or `podman login`") from None
 
@@ -216,4 +219,4 @@ def _report(line: str) -> None:
 
 
 def _invalid(message: str, remedy: str) -> TerminalError:
-    return TerminalError(message, reason="InvalidSpec", remedy=remedy)
+    return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)

@@ -14,7 +14,7 @@ ROOT, APP = "kubernetes:v1.34.3", "registry.example/app:v1"
 
 
 def refs(images, network=None, before=None):
-    return [image["ref"] for image in build(ClusterOptions(images, masters="10.0.0.11", network=network), before)["spec"]["images"]]
+    return [image["ref"] for image in build(ClusterOptions(images, masters=["10.0.0.11"], network=network), before)["spec"]["images"]]
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ def test_a_new_cluster(images, network, expected):
 
 
 def test_an_existing_cluster_gets_flannel_only_when_asked():
-    before = build(ClusterOptions([ROOT], masters="10.0.0.11", network=Network.NONE), None)
+    before = build(ClusterOptions([ROOT], masters=["10.0.0.11"], network=Network.NONE), None)
     assert refs(["kubernetes:v1.35.2"], before=before) == ["kubernetes:v1.35.2"]
     assert refs([ROOT], Network.FLANNEL, before) == [ROOT, DEFAULT_NETWORK]
 

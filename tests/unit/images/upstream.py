@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import gzip
 import json
+import struct
+import zlib
 from collections.abc import Mapping
 
 from aiohttp import web
@@ -29,6 +30,12 @@ var (
 	}
 )
 """
+
+
+def stored_gzip(data: bytes) -> bytes:
+    """Gzip of less than 64 KiB without compression, so that the digests do not depend on the version of zlib or Python."""
+    block = struct.pack("<BHH", 1, len(data), len(data) ^ 0xFFFF) + data
+    return b"\x1f\x8b\x08" + bytes(7) + block + struct.pack("<II", zlib.crc32(data), len(data))
 
 
 class Upstream(Registry):
@@ -89,7 +96,7 @@ class Upstream(Registry):
         }
         for address, (suffix, members) in archives.items():
             content = files({member: self.program(member.rpartition("/")[2], "", arch) for member in members})
-            self.add_file(address, gzip.compress(content, 1, mtime=0), suffix)
+            self.add_file(address, stored_gzip(content), suffix)
 
     def add_flannel(self, version: str = "v0.28.11") -> None:
         self.add_container(f"ghcr.io/flannel-io/flannel:{version}")

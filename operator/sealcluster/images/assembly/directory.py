@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.api.network import Endpoint, Network, Registry
+from sealcluster.core import user_text
 from sealcluster.core.builtin import BUILT_FROM, built_from
 from sealcluster.core.images import ImageInfo
 from sealcluster.images.assembly import image_file
@@ -96,8 +97,9 @@ def _walk(directory: Path) -> Iterator[Path]:
 
 
 def _text(file: Path) -> str:
+    """Not `user_text.read`: manifests can be larger than anything that people type, and templates must be UTF-8."""
     try:
-        return file.read_text(encoding="utf-8-sig")
+        return user_text.plain(file.read_text(encoding="utf-8"))
     except UnicodeDecodeError:
         raise InvalidReference(f"reading {file}: the file is not UTF-8 text", remedy="save it as UTF-8") from None
 
