@@ -7,15 +7,17 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import typer
 
 from sealcluster.cli import log_files
 from sealcluster.cli.environment import Environment
 from sealcluster.cli.options import CommonOptions, Format
-from sealcluster.cli.output.progress import ProgressView, make_progress
 from sealcluster.cli.state.records import Records, choose_cluster, to_yaml
+
+if TYPE_CHECKING:
+    from sealcluster.cli.output.progress import ProgressView
 
 
 @dataclass(frozen=True)
@@ -44,6 +46,8 @@ class Context:
 
     def progress(self, cluster: str) -> ProgressView:
         """Returns the progress view that suits standard error."""
+        from sealcluster.cli.output.progress import make_progress  # noqa: PLC0415 - it loads the engine, which `image` does without
+
         return make_progress(cluster, verbose=bool(self.common.verbose))
 
 

@@ -17,10 +17,10 @@ from sealcluster.cli.input.text_files import read_documents, unreadable
 from sealcluster.cli.state.records import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostTarget, Management
-from sealcluster.engine import Ports
 from sealcluster.images.mirror import Mirror
 
 if TYPE_CHECKING:
+    from sealcluster.engine import Ports
     from sealcluster.kube.client import KubeClient
     from sealcluster.wiring import Adapters
 

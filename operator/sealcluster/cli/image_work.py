@@ -28,7 +28,6 @@ from sealcluster.core.ports import PullAuth
 from sealcluster.core.upgrade_path import minors_between
 from sealcluster.core.view import ARCHITECTURES
 from sealcluster.images.assembly import export
-from sealcluster.images.assembly.directory import build_directory
 from sealcluster.images.assembly.export import Images, Saved
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.check import check_sources
@@ -71,6 +70,8 @@ class ImageWork:
         archive = file or Path(f"{image_name(name)}.tar")
 
         async def images(_: ImageService, shop: Workshop) -> Images:
+            from sealcluster.images.assembly.directory import build_directory  # noqa: PLC0415 - it loads the template engine
+
             built = await build_directory(shop, directory, name, self.architectures or ARCHITECTURES[:1], [archive], print_message)
             return {name: {arch: await export.assembled(shop, info) for arch, info in built.items()}}
 

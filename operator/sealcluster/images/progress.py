@@ -5,10 +5,14 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
+from collections.abc import Callable
 
 from sealcluster.core.ports import Progress
 
 _INTERVAL = 1.0
+
+OnBytes = Callable[[int], None]
+"""Called with the number of bytes that were received; negative if they have to be downloaded again."""
 
 
 class Meter:

@@ -40,8 +40,8 @@ from sealcluster.images.manifest import (
 )
 from sealcluster.images.progress import Meter
 from sealcluster.images.reference import ArchiveReference, RegistryReference, parse_reference
-from sealcluster.images.registry.client import RegistryClient
 from sealcluster.images.registry.credentials import credentials_for
+from sealcluster.images.registry.lazy import LazyClient
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store import records
 from sealcluster.images.store.content import ContentStore
@@ -76,7 +76,7 @@ class ImageService:
         self._settings = settings
         self._store = ContentStore(settings.store)
         self._threads = ThreadPoolExecutor(_THREADS, thread_name_prefix="images")
-        self._registry = RegistryClient(settings, self._store, self._threads)
+        self._registry = LazyClient(settings, self._store, self._threads)
         self._sources = Sources(settings, self._store, self._threads)
         self._packing = asyncio.Semaphore(1)
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
@@ -148,7 +148,7 @@ class ImageService:
 
     async def push(self, shop: Workshop, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
         """Push an image, given by architecture, and return the digest that the tag names."""
-        return await push(shop, self._registry, images, target)
+        return await push(shop, self._registry(), images, target)
 
     def _workshop(self, store: ContentStore, meter: Meter, auth: PullAuth) -> Workshop:
         return Workshop(store, self._sources, self._threads, self._settings.limits, self._make_room, meter, auth)
@@ -188,7 +188,7 @@ class ImageService:
             return {number: image.image for number, image in bundles.patches(bundled, ref).items()}
         if is_built_in(ref):
             return await releases.earlier_patches(self._sources, load_recipe(), ref)
-        tags = await self._registry.tags(reference, credentials_for(auth.auths, reference))
+        tags = await self._registry().tags(reference, credentials_for(auth.auths, reference))
         return {number: str(replace(reference, tag=tag, digest="")) for number, tag in newest_patches(reference.tag, tags).items()}
 
     async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:
@@ -267,7 +267,7 @@ class ImageService:
                 return known
             manifest = parse_manifest(document, self._settings.limits, str(ref))
             async with self._in_use(blob.digest for blob in (manifest.config, *manifest.layers)) as blobs:
-                await self._registry.blob(ref, manifest.config, credentials, lambda _: None)
+                await self._registry().blob(ref, manifest.config, credentials, lambda _: None)
                 text = await self._run(self._store.path(manifest.config.digest).read_bytes)
                 config = parse_config(load_json(text, f"the configuration of {ref}"), str(ref))
                 check_platform(config, arch, str(ref))
@@ -302,7 +302,7 @@ class ImageService:
     async def _manifest(self, ref: RegistryReference, arch: str, credentials: tuple[str, str] | None) -> tuple[str, dict[str, object]]:
         tag_or_digest = ref.tag_or_digest
         for _ in range(_INDEX_DEPTH):
-            digest, data = await self._registry.manifest(ref, tag_or_digest, credentials)
+            digest, data = await self._registry().manifest(ref, tag_or_digest, credentials)
             document = load_json(data, f"the manifest of {ref}")
             if not is_index(document):
                 return digest, document
@@ -324,7 +324,7 @@ class ImageService:
 
         async def pull(layer: Descriptor) -> None:
             async with slots:
-                await self._registry.blob(ref, layer, credentials, received)
+                await self._registry().blob(ref, layer, credentials, received)
 
         self._expected[blobs] = size
         try:

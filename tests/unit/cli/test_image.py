@@ -3,6 +3,8 @@
 import asyncio
 import gzip
 import json
+import subprocess
+import sys
 import tarfile
 import threading
 from collections.abc import Iterator
@@ -255,3 +257,14 @@ def test_check_names_every_source_that_fails(image, upstream: Upstream) -> None:
     del upstream.files["get.helm.sh/helm-v3.22.1-linux-arm64.tar.gz"], upstream.tagged["registry.k8s.io/pause"]
     failed = [line.split(maxsplit=1)[1] for line in image("check", code=3).splitlines() if line.startswith("FAILED")]
     assert failed == ["get.helm.sh/helm-v3.22.1-linux-arm64.tar.gz", *(f"registry.k8s.io/pause:3.10.1 ({arch})" for arch in ARCHITECTURES)]
+
+
+@pytest.mark.thorough
+def test_a_second_build_loads_neither_the_engine_nor_the_http_library(image, upstream: Upstream) -> None:
+    first = image("build", KUBERNETES)
+    report = "import atexit, sys; atexit.register(lambda: print(*sys.modules, file=sys.stderr))"
+    program = [sys.executable, "-c", f"{report}; from sealcluster.cli.start import main; main()"]
+    words = ["image", "build", KUBERNETES, "--state=state", f"--mirror={upstream.url}", "-ojson"]
+    done = subprocess.run([*program, *words], capture_output=True, text=True, check=True)
+    assert json.loads(done.stdout) == first
+    assert not {"aiohttp", "sealcluster.engine"} & set(done.stderr.split())

@@ -17,8 +17,8 @@ from sealcluster.images.errors import (
     RegistryUnavailable,
     RegistryUntrusted,
 )
-from sealcluster.images.registry.credentials import Challenge
-from sealcluster.images.registry.transport import Login, Transport, _tls, _TranslateErrors
+from sealcluster.images.registry.credentials import Challenge, Login
+from sealcluster.images.registry.transport import Transport, _tls, _TranslateErrors
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.builders import rootfs

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import errno
 import hashlib
+import itertools
 import os
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,6 +26,7 @@ from sealcluster.images.store.content import ContentStore
 
 _LAYOUT = b'{"imageLayoutVersion":"1.0.0"}'
 _CHUNK = 1 << 20
+_WRITERS = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,16 +64,27 @@ def write_archive(target: Path, images: Mapping[str, Mapping[str, StoredImage]],
     head = b"".join(header(name, PLAIN, len(data)) + data + _padding(len(data)) for name, data in texts.items())
     if _begins_with(target, head, size):
         return
-    with _replacing(target) as out:
-        out.write(head)
-        for blob, registry in blobs.items():
-            out.write(header(f"blobs/sha256/{blob.digest}", PLAIN, blob.size))
-            if registry is None:
-                _copy(store, blob.digest, out)
-            else:
-                write_registry_layer(out, registry, store, blob)
-            out.write(_padding(blob.size))
-        out.write(bytes(2 * BLOCK))
+    offsets = itertools.accumulate((_member_size(blob.size) for blob in blobs), initial=len(head))
+    with _replacing(target) as partial:
+        partial.write_bytes(head)
+        os.truncate(partial, size)  # the zeros are the padding and the end of the tar
+        with ThreadPoolExecutor(_WRITERS, thread_name_prefix="archive") as threads:
+            writes = [
+                threads.submit(_write_blob, partial, at, blob, tree, store)
+                for at, (blob, tree) in zip(offsets, blobs.items(), strict=False)
+            ]
+        for write in writes:
+            write.result()
+
+
+def _write_blob(archive: Path, offset: int, blob: Descriptor, registry: RegistryTree | None, store: ContentStore) -> None:
+    with archive.open("r+b") as out:
+        out.seek(offset)
+        out.write(header(f"blobs/sha256/{blob.digest}", PLAIN, blob.size))
+        if registry is None:
+            _copy(store, blob.digest, out)
+        else:
+            write_registry_layer(out, registry, store, blob)
 
 
 def _content(images: Mapping[str, Mapping[str, StoredImage]]) -> tuple[dict[str, bytes], dict[Descriptor, RegistryTree | None]]:
@@ -135,11 +149,11 @@ def _copy(store: ContentStore, digest: str, out: BinaryIO) -> None:
 
 
 @contextmanager
-def _replacing(target: Path) -> Iterator[BinaryIO]:
+def _replacing(target: Path) -> Iterator[Path]:
     handle, name = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}.", suffix=".partial")
+    os.close(handle)
     try:
-        with os.fdopen(handle, "wb") as out:
-            yield out
+        yield Path(name)
         Path(name).chmod(PLAIN)
         Path(name).replace(target)
     except OSError as error:

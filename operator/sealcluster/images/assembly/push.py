@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.images import RegistryTree
@@ -12,8 +13,10 @@ from sealcluster.images.assembly.assemble import write_registry_layer
 from sealcluster.images.assembly.workshop import Workshop, together
 from sealcluster.images.manifest import INDEX_TYPES, Descriptor
 from sealcluster.images.reference import RegistryReference
-from sealcluster.images.registry.client import RegistryClient
 from sealcluster.images.registry.credentials import credentials_for
+
+if TYPE_CHECKING:
+    from sealcluster.images.registry.client import RegistryClient
 
 
 async def push(shop: Workshop, registry: RegistryClient, images: Mapping[str, StoredImage], target: RegistryReference) -> str:

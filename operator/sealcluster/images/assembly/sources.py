@@ -9,17 +9,15 @@ from concurrent.futures import Executor
 from contextlib import contextmanager
 from dataclasses import replace
 
-from yarl import URL
-
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
 from sealcluster.images.manifest import Descriptor
 from sealcluster.images.mirror import REMEDY, Mirror, Server
+from sealcluster.images.progress import OnBytes
 from sealcluster.images.reference import RegistryReference
-from sealcluster.images.registry.client import OnBytes, RegistryClient
-from sealcluster.images.registry.credentials import credentials_for
-from sealcluster.images.registry.transport import Login
+from sealcluster.images.registry.credentials import Login, credentials_for
+from sealcluster.images.registry.lazy import LazyClient
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store.content import ContentStore
 
@@ -33,7 +31,7 @@ class Sources:
         self.mirror = settings.mirror
         # A client of its own: the addresses come from recipes and from the administrator, so what they may reach is not open to all references.
         own = replace(settings, plain_http=settings.plain_http | set(self.mirror.plain_http), allow_local_addresses=True)
-        self._client = RegistryClient(own, store, threads)
+        self._client = LazyClient(own, store, threads)
 
     async def close(self) -> None:
         """Close all connections."""
@@ -49,13 +47,13 @@ class Sources:
         """Return a small file."""
         url, login = self._place(address)
         with self._explained_file(address):
-            return await self._client.read(url, login, address)
+            return await self._client().read(url, login, address)
 
     async def probe(self, address: str) -> None:
         """Raise an error unless the file can be downloaded."""
         url, login = self._place(address)
         with self._explained_file(address):
-            await self._client.probe(url, login, address)
+            await self._client().probe(url, login, address)
 
     async def checksum(self, address: str, of: str) -> str:
         """Return the SHA-256 (hex) that a file of checksums states for the file at the address `of`."""
@@ -74,25 +72,25 @@ class Sources:
         """Download a file into the store and verify it. The caller's `Usage` must protect it."""
         url, login = self._place(address)
         with self._explained_file(address):
-            await self._client.file(url, login, digest, on_bytes, on_size, address)
+            await self._client().file(url, login, digest, on_bytes, on_size, address)
 
     async def manifest(self, ref: RegistryReference, tag_or_digest: str, auth: PullAuth) -> tuple[str, bytes]:
         """Return the digest (hex) and content of a manifest or index."""
         there, credentials = self._repository(ref, auth)
         with self._explained(ref.registry):
-            return await self._client.manifest(there, tag_or_digest, credentials)
+            return await self._client().manifest(there, tag_or_digest, credentials)
 
     async def blob(self, ref: RegistryReference, blob: Descriptor, auth: PullAuth, on_bytes: OnBytes) -> None:
         """Pull a blob into the store. The caller's `Usage` must protect it."""
         there, credentials = self._repository(ref, auth)
         with self._explained(ref.registry):
-            await self._client.blob(there, blob, credentials, on_bytes)
+            await self._client().blob(there, blob, credentials, on_bytes)
 
     async def tags(self, ref: RegistryReference, auth: PullAuth) -> list[str]:
         """Return the tags of the reference's repository."""
         there, credentials = self._repository(ref, auth)
         with self._explained(ref.registry):
-            return await self._client.tags(there, credentials)
+            return await self._client().tags(there, credentials)
 
     def _server(self, host: str) -> Server | None:
         """The mirror of a host."""
@@ -103,10 +101,10 @@ class Sources:
             )
         return self.mirror.server(host)
 
-    def _place(self, address: str) -> tuple[URL, Login]:
+    def _place(self, address: str) -> tuple[str, Login]:
         host, _, path = address.partition("/")
         server = self._server(host) or Server("https", host)
-        url = URL(f"{server.scheme}://{server.host}/{server.path}{path}", encoded=True)
+        url = f"{server.scheme}://{server.host}/{server.path}{path}"
         return url, Login(server.host, server.path, server.credentials)
 
     def _repository(self, ref: RegistryReference, auth: PullAuth) -> tuple[RegistryReference, tuple[str, str] | None]:

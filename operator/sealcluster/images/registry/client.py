@@ -17,8 +17,10 @@ from yarl import URL
 from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import DigestMismatch, ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable
 from sealcluster.images.manifest import INDEX_TYPES, MANIFEST_TYPES, Descriptor, load_json
+from sealcluster.images.progress import OnBytes
 from sealcluster.images.reference import RegistryReference
-from sealcluster.images.registry.transport import Login, Transport, read_capped
+from sealcluster.images.registry.credentials import Login
+from sealcluster.images.registry.transport import Transport, read_capped
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store.content import ContentStore
 from sealcluster.images.store.download import Partial
@@ -34,9 +36,6 @@ _MAX_TAGS = 100_000
 _MAX_TAG_PAGES = 1_000  # some registries send 100 tags per page
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
-
-OnBytes = Callable[[int], None]
-"""Called with the number of bytes that were received; negative if they have to be downloaded again."""
 
 
 @dataclass(slots=True)
@@ -128,24 +127,24 @@ class RegistryClient:
         login = Login(ref.host, ref.repository, credentials)
         await self._download(_Download(url, login, partial, on_bytes, f"{ref} (blob {blob.digest[:12]})"))
 
-    async def file(self, url: URL, login: Login, digest: str, on_bytes: OnBytes, on_size: OnBytes, what: str) -> None:
+    async def file(self, url: str, login: Login, digest: str, on_bytes: OnBytes, on_size: OnBytes, what: str) -> None:
         """Download a file of which only the digest (hex) is known, like a blob. `on_size` is told its size once the server has named it."""
-        await self._download(_Download(url, login, Partial(self._store, digest, None, str(url)), on_bytes, what, on_size))
+        await self._download(_Download(URL(url, encoded=True), login, Partial(self._store, digest, None, url), on_bytes, what, on_size))
 
-    async def read(self, url: URL, login: Login, what: str) -> bytes:
+    async def read(self, url: str, login: Login, what: str) -> bytes:
         """Return a small file."""
         data = b""
         async for attempt in self._retries():
             with attempt:
-                async with self._transport.request("GET", url, login, {}, what) as response:
+                async with self._transport.request("GET", URL(url, encoded=True), login, {}, what) as response:
                     data = await read_capped(response, self._settings.limits.manifest, what)
         return data
 
-    async def probe(self, url: URL, login: Login, what: str) -> None:
+    async def probe(self, url: str, login: Login, what: str) -> None:
         """Ask for the first byte of a file. Some servers that deliver a file refuse HEAD."""
         async for attempt in self._retries():
             with attempt:
-                async with self._transport.request("GET", url, login, {"Range": "bytes=0-0"}, what):
+                async with self._transport.request("GET", URL(url, encoded=True), login, {"Range": "bytes=0-0"}, what):
                     pass
 
     async def has_blob(self, ref: RegistryReference, blob: Descriptor, credentials: tuple[str, str] | None) -> bool:

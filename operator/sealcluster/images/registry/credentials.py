@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import base64
+import hashlib
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from sealcluster.images.reference import DEFAULT_REGISTRY, RegistryReference
 
@@ -21,6 +23,27 @@ class Challenge:
 
     scheme: str
     parameters: dict[str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class Login:
+    """Login for one repository: the credentials of a pull and where they are used."""
+
+    host: str
+    repository: str
+    credentials: tuple[str, str] | None = field(default=None, repr=False)
+
+    @property
+    def basic(self) -> str | None:
+        """Value of the Authorization header for basic authentication."""
+        if self.credentials is None:
+            return None
+        return "Basic " + base64.b64encode(":".join(self.credentials).encode()).decode()
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        """Cache key of the login. Does not contain the password."""
+        return self.host, self.repository, hashlib.sha256(repr(self.credentials).encode()).hexdigest()
 
 
 def parse_challenges(headers: Iterable[str]) -> list[Challenge]:

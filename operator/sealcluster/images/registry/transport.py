@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import base64
-import hashlib
 import re
 import ssl
 import time
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, nullcontext
-from dataclasses import dataclass, field
 from pathlib import Path
 
 import aiohttp
@@ -19,7 +16,7 @@ from yarl import URL
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable, RegistryUntrusted
 from sealcluster.images.manifest import load_json
 from sealcluster.images.registry.addresses import LocalAddressBlocked, bypasses_proxy, is_listed, is_local_address, open_remote_socket
-from sealcluster.images.registry.credentials import Challenge, parse_challenges
+from sealcluster.images.registry.credentials import Challenge, Login, parse_challenges
 from sealcluster.images.settings import ImageSettings
 
 _REDIRECTS = 5
@@ -28,27 +25,6 @@ _MAX_TOKEN = 1 << 20
 _MAX_ERROR = 16 << 10
 _CODE = re.compile(rb'"code"\s*:\s*"([A-Z_]{1,40})"')
 _DOCKER_HUB_NOTE = "Docker Hub gives the same answer for repositories that do not exist"
-
-
-@dataclass(frozen=True, slots=True)
-class Login:
-    """Login for one repository: the credentials of a pull and where they are used."""
-
-    host: str
-    repository: str
-    credentials: tuple[str, str] | None = field(default=None, repr=False)
-
-    @property
-    def basic(self) -> str | None:
-        """Value of the Authorization header for basic authentication."""
-        if self.credentials is None:
-            return None
-        return "Basic " + base64.b64encode(":".join(self.credentials).encode()).decode()
-
-    @property
-    def key(self) -> tuple[str, str, str]:
-        """Cache key of the login. Does not contain the password."""
-        return self.host, self.repository, hashlib.sha256(repr(self.credentials).encode()).hexdigest()
 
 
 class Transport:
