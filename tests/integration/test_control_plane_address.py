@@ -2,6 +2,7 @@
 
 import io
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -77,7 +78,7 @@ class Host:
     def leads(self, *, leads):
         (self.folder / "leader").write_text(f"etcd_server_is_leader {int(leads)}\n")
 
-    def start(self, *, leads, lifetime=10):
+    def start(self, *, leads, lifetime=10, root=""):
         """Starts etcd and the service. Every API server whose address is in the file `ready` serves."""
         self.leads(leads=leads)
         self.tool("curl", f'for url; do :; done; url=${{url#https://}}; grep -q -x -F "${{url%:*}}" {self.folder / "ready"}')
@@ -85,6 +86,8 @@ class Host:
         self.etcd = self.spawn(sys.executable, "-c", ETCD, str(self.folder))
         script = inputs(HoldAddress(ADDRESS))["in/files/0"].decode()
         assert "lifetime=10\n" in script
+        assert "R=''\n" in script
+        script = script.replace("R=''\n", f"R='{root}'\n")
         (self.folder / "address.sh").write_text(script.replace("lifetime=10\n", f"lifetime={lifetime}\n"))
         self.service = self.spawn("bash", str(self.folder / "address.sh"))
 
@@ -177,6 +180,75 @@ def test_a_leader_whose_api_server_fails_hands_over_to_a_host_whose_api_server_i
     (m1.folder / "ready").write_text(f"{client.address}\n")
     wait_for("m1 to give it up", lambda: not m1.has_address(), 15, every=0.1)
     assert moved.read_text().endswith(" move-leader 2a\n")
+
+
+def with_members(host, members):
+    """Gives the host an etcdctl that lists these members. Returns the file in which it notes each move of the leadership."""
+    lines = "".join(f"{n}a, started, {n}, https://{a}:2380, https://{a}:2379, false\\n" for n, a in enumerate(members))
+    moved, leader = host.folder / "moved", host.folder / "leader"
+    host.tool(
+        "crictl",
+        f'case "$*" in "ps "*) echo c1 ;; *" member list"*) printf "{lines}" ;;'
+        f' *) echo "etcd_server_is_leader 0" >{leader}; echo "$@" >>{moved} ;; esac',
+    )
+    return moved
+
+
+def test_a_leader_whose_link_has_no_carrier_hands_over_to_the_next_member(hosts):
+    m1, m2, client = hosts
+    moved = with_members(m2, [host.address for host in hosts])
+    m2.start(leads=True)
+    (m2.folder / "ready").write_text(f"127.0.0.1\n{m1.address}\n{client.address}\n")  # over the network of etcd
+    wait_for("m2 to have it", m2.has_address, 10, every=0.1)
+    run("ip", "-n", m2.namespace.replace("m2", "switch"), "link", "set", "m2", "down")
+    wait_for("m2 to hand over", lambda: moved.exists() and moved.read_text(), 15, every=0.1)
+    assert moved.read_text().endswith(" move-leader 2a\n"), "m1 may lack its link too, and would hand it back"
+    assert not m2.has_address()
+
+
+def test_an_api_server_with_its_own_bind_address_does_not_move_the_leadership(hosts):
+    m1, m2, _ = hosts
+    moved, asked = with_members(m1, [m1.address, m2.address]), m1.folder / "asked"
+    manifest = m1.folder / "etc/kubernetes/manifests/kube-apiserver.yaml"
+    manifest.parent.mkdir(parents=True)
+    manifest.write_text(f"    - kube-apiserver\n    - --bind-address={m1.address}\n")
+    m1.start(leads=False, root=m1.folder)
+    m1.tool("curl", f'echo "$*" >>{asked}; case "$*" in *https://10.77.*) ;; *) exit 7 ;; esac')
+    m1.leads(leads=True)
+    wait_for("several checks", lambda: asked.exists() and asked.read_text().count(f"//{m1.address}:") > 3, 20, every=0.1)
+    assert not moved.exists()
+
+
+TLS_SERVER = """
+import http.server, ssl, sys
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain(sys.argv[1], sys.argv[2])
+server = http.server.ThreadingHTTPServer(("", 6443), http.server.BaseHTTPRequestHandler)
+server.socket = context.wrap_socket(server.socket, server_side=True)
+print("listening", flush=True)
+server.serve_forever()
+"""
+
+
+@pytest.mark.parametrize("cluster", ["ours", "another"])
+def test_the_address_is_taken_from_a_former_holder_but_not_from_another_cluster(hosts, tmp_path, cluster):
+    m1, _, holder = hosts
+    for name in ("ours", "another"):
+        words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=kubernetes -addext subjectAltName=DNS:kubernetes"
+        run("openssl", *words.split(), "-keyout", str(tmp_path / f"{name}.key"), "-out", str(tmp_path / f"{name}.crt"))
+    (m1.folder / "etc/kubernetes/pki").mkdir(parents=True)
+    shutil.copy(tmp_path / "ours.crt", m1.folder / "etc/kubernetes/pki/ca.crt")
+    holder.ip("addr", "add", f"{ADDRESS}/24", "dev", "eth0")
+    server = holder.spawn(sys.executable, "-c", TLS_SERVER, str(tmp_path / f"{cluster}.crt"), str(tmp_path / f"{cluster}.key"))
+    assert server.stdout.readline() == b"listening\n"
+    m1.start(leads=False, root=m1.folder)
+    (m1.folder / "bin/curl").unlink()
+    m1.leads(leads=True)
+    said = m1.service.stdout.readline().decode()
+    if cluster == "another":
+        assert (said, m1.has_address()) == (f"not holding {ADDRESS}: a server of another cluster answers there\n", False)
+        holder.ip("addr", "del", f"{ADDRESS}/24", "dev", "eth0")
+    wait_for("m1 to have it", m1.has_address, 15, every=0.1)
 
 
 def install(host, address, *, unused=True):

@@ -7,6 +7,8 @@
 lifetime=10
 # Failed checks of the API server in a row after which another host takes over.
 patience=2
+# More checks if the leadership has come back to a host without a link: no host may have one, and each move holds up etcd.
+round_trip_pause=30
 
 # etcd_says <path> <pattern>: does a line of this answer of the host's etcd match? Code 124: etcd does not answer in time.
 # shellcheck disable=SC2016 # bash expands the words in single quotes, not this shell
@@ -31,12 +33,47 @@ serves() {
 	fi
 }
 
+# own_server: where this host's API server listens.
+own_server() {
+	bound=$(sed -n 's/^ *- --bind-address=//p' "$R/etc/kubernetes/manifests/kube-apiserver.yaml" 2>/dev/null | tail -n 1)
+	case $bound in
+	'' | 0.0.0.0 | *:*) echo 127.0.0.1 ;;
+	*) printf '%s\n' "$bound" ;;
+	esac
+}
+
+# connected: can the network reach this host at the address? etcd may run on another link, and go on leading.
+connected() {
+	device=$(address_device)
+	[ -n "$device" ] && ip -o link show dev "$device" | grep -v NO-CARRIER | grep -q LOWER_UP
+}
+
+# foreign: does a server that is not of this cluster answer at the address? Code 60: our certificate authority has not signed its certificate.
+# Whoever took the address then would take it away from another cluster, every second.
+foreign() {
+	curl -q -s -o /dev/null --noproxy '*' --connect-timeout 0.3 --max-time 1 --cacert "$R/etc/kubernetes/pki/ca.crt" \
+		--resolve "kubernetes:$port:$address" "https://kubernetes:$port/readyz" 2>/dev/null
+	[ $? = 60 ]
+}
+
+# may_hold: is this host the right place for the address? Says once why not.
+may_hold() {
+	why=''
+	if ! connected; then
+		why='its link is down'
+	elif [ "$held" != yes ] && foreign; then
+		why='a server of another cluster answers there'
+	fi
+	[ "$why" = "$told" ] || [ -z "$why" ] || printf 'not holding %s: %s\n' "$address" "$why"
+	told=$why
+	[ -z "$why" ]
+}
+
 # hold: takes the address or renews its lifetime, and tells the neighbours. They are told each time, because a machine that had the address
 # before and did not notice its end may have told them otherwise.
 hold() {
-	device=$(address_device)
 	[ "$held" = yes ] || held=unknown # If the service is stopped from here on, the address must be removed.
-	[ -n "$device" ] && ip addr replace "$address" peer "$address_peer/32" dev "$device" valid_lft "$lifetime" preferred_lft "$lifetime" || return
+	ip addr replace "$address" peer "$address_peer/32" dev "$device" valid_lft "$lifetime" preferred_lft "$lifetime" || return
 	ip neigh del "$address_peer" dev "$device" 2>/dev/null
 	bash -c 'echo >"/dev/udp/$0/9"' "$address_peer" 2>/dev/null
 	[ "$held" = yes ] || printf 'holding %s on %s\n' "$address" "$device"
@@ -50,13 +87,30 @@ release() {
 	held=no
 }
 
+# others <container>: ID and address of the other voting members, beginning after this host. So the leadership goes round until a host keeps it.
+others() {
+	etcdctl_in "$1" member list 2>/dev/null | tr -d , | {
+		earlier='' later='' passed=''
+		while read -r member _ _ _ url learner; do
+			other=${url#https://}
+			other=${other%:*}
+			if [ -n "$(ip -4 addr show to "$other")" ]; then
+				passed=yes
+			elif [ "$learner" = false ] && [ -n "$passed" ]; then
+				later="$later$member $other\n"
+			elif [ "$learner" = false ]; then
+				earlier="$earlier$member $other\n"
+			fi
+		done
+		printf '%b' "$later$earlier"
+	}
+}
+
 # hand_over: makes another host etcd's leader, whose API server is ready. Fails if there is none.
 hand_over() {
 	container=$(running_container etcd) && [ -n "$container" ] || return
-	ready=$(etcdctl_in "$container" member list 2>/dev/null | tr -d , | while read -r member _ _ _ url learner; do
-		other=${url#https://}
-		other=${other%:*}
-		if [ "$learner" = false ] && [ -z "$(ip -4 addr show to "$other")" ] && serves "$other"; then
+	ready=$(others "$container" | while read -r member other; do
+		if serves "$other"; then
 			printf '%s\n' "$member"
 			break
 		fi
@@ -68,15 +122,17 @@ trap release EXIT
 trap 'exit 0' TERM INT
 held=unknown
 failed=0
+told=''
+pause=0
 while :; do
 	leads
 	case $? in
 	0)
-		hold
-		if serves 127.0.0.1; then failed=0; else failed=$((failed + 1)); fi
-		if [ "$failed" -ge "$patience" ]; then
+		if may_hold; then hold; else release; fi
+		if connected && serves "$(own_server)"; then failed=0; else failed=$((failed + 1)); fi
+		if [ "$failed" -ge $((patience + pause)) ]; then
 			# If no other API server is ready, the address stays: this one may still answer some requests.
-			hand_over && release
+			hand_over && release && { connected || pause=$round_trip_pause; }
 			failed=0
 		fi
 		;;
@@ -86,5 +142,6 @@ while :; do
 		failed=0
 		;;
 	esac
+	[ "$pause" = 0 ] || ! connected || pause=0
 	sleep 1
 done
