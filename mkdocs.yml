@@ -31,6 +31,7 @@ nav:
   - The operator: operator.md
   - Live page: ui.md
   - Operations: operations.md
+  - Backups: backups.md
   - Disaster recovery: disaster-recovery.md
   - Upgrades and settings: upgrades.md
   - Upgrading SealCluster: upgrading.md

@@ -135,7 +135,8 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       type: string
                     address:
-                      description: IPv4 address at which SealCluster reaches the host over SSH.
+                      description: IPv4 address at which SealCluster reaches the host over SSH. To change it for a joined
+                        host, set nodeIP to the previous value.
                       maxLength: 64
                       minLength: 1
                       type: string
@@ -149,7 +150,8 @@ spec:
                       x-kubernetes-validations:
                       - message: 'must be an IPv4 address: IPv6, dual stack and DNS names are not supported'
                         rule: isIP(self) && ip(self).family() == 4
-                      description: 'IPv4 address of the Node, at which the other hosts reach this host. Default: address.'
+                      description: 'IPv4 address of the Node, at which the other hosts reach this host. Default: address.
+                        It cannot be changed once the host has joined.'
                     roles:
                       description: Either control-plane or worker. If you change this role, the host is removed from the cluster
                         and joins again. Add registry to run the cluster's registry on this host; if no host has this role,
@@ -1118,7 +1120,7 @@ spec:
               endpoint:
                 maxLength: 256
                 type: string
-                description: URL of an API server of the cluster.
+                description: URL at which an API server of the cluster was seen to answer.
               nodes:
                 description: Counts of ready and desired Nodes, for display.
                 properties:
@@ -1339,6 +1341,11 @@ spec:
                 x-kubernetes-list-type: atomic
                 description: When phases ran on the hosts, the oldest first. Keeps the last runs of each phase on each host.
                   For display.
+              takeOver:
+                maxLength: 256
+                type: string
+                description: Value for the annotation sealcluster.io/take-over. Present only while the hosts have seen newer
+                  records or another manager.
               lastFailure:
                 description: Most recent failure. Kept until the cluster is Ready again.
                 properties:
@@ -1487,7 +1494,12 @@ spec:
                 maxItems: 30
                 type: array
                 x-kubernetes-list-type: atomic
-                description: The newest backups in the S3 store of spec.etcd.backup, the newest first.
+                description: The newest backups in the S3 store of spec.etcd.backup, the newest content first.
+              backupSigningKey:
+                maxLength: 256
+                type: string
+                description: Public key that verifies the backups. Keep it beside your age identity, for `sealcluster recover
+                  --signed-by`.
               clusterfile:
                 maxLength: 262144
                 type: string

@@ -13,6 +13,7 @@ from sealcluster.core import backup_content
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.ports import PKI, Database, Records
 from sealcluster.core.state import StateRecord
+from sealcluster.pki.backup_signature import sign
 
 SNAPSHOT = Snapshot(1, 1_800_000_000.0, 48213, 1 << 20, "v1.34.4")
 PAIR = ("certificate", "key")
@@ -41,11 +42,13 @@ async def encrypted(members: Mapping[str, bytes], content: Database, key: pyrage
     return b"".join([block async for block in archive.encrypted(members, content, SNAPSHOT.time, [key.to_public()])])
 
 
-def write_backup(path: Path, found: Records, content: bytes = b"etcd" * 100_000, key: pyrage.x25519.Identity = KEY) -> Path:
+def write_backup(
+    path: Path, found: Records, content: bytes = b"etcd" * 100_000, key: pyrage.x25519.Identity = KEY, *, signed: bool = True
+) -> Path:
     """A whole backup, and beside it `<path>.key` with its private key."""
 
     async def work() -> bytes:
-        members = backup_content.members(found, SNAPSHOT, backup_content.contents(content))
+        members = backup_content.members(found, SNAPSHOT, backup_content.contents(content), sign if signed else None)
         return await encrypted(members, database(content), key)
 
     path.write_bytes(asyncio.run(work()))

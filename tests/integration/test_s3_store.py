@@ -11,9 +11,11 @@ from backup_files import KEY, SNAPSHOT, database, records
 from labkit.s3 import ACCESS, BUCKET, SECRET, s3_server
 from sealab.plane.pki import PlanePki
 from sealcluster.backup.archive import open_backup
+from sealcluster.backup.signatures import require_signature
 from sealcluster.backup.store import S3Backups, download
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.ports import BackupTarget, Database
+from sealcluster.pki.backup_signature import parse_public_key, public_key
 from sshkit.sandbox import small_disk
 
 CONTENT = bytes(range(256)) * (1 << 17)
@@ -48,9 +50,9 @@ async def refusal(target):
 async def test_backups_are_stored_listed_downloaded_and_deleted(server, tmp_path, monkeypatch):
     store, target = S3Backups(trusted=True), target_on(server)
     assert await store.list(target) == ()
-    await save(target)
-    await asyncio.sleep(1.1)  # the server's times have whole seconds
     await save(target, replace(SNAPSHOT, revision=50000))
+    await asyncio.sleep(1.1)  # the server's times have whole seconds
+    await save(target)  # older data, stored later
     found = await store.list(target)
     assert [(b.revision, b.version, b.time) for b in found] == [(50000, "v1.34.4", SNAPSHOT.time), (48213, "v1.34.4", SNAPSHOT.time)]
     assert found[0].size > len(CONTENT)
@@ -59,6 +61,7 @@ async def test_backups_are_stored_listed_downloaded_and_deleted(server, tmp_path
     path = tmp_path / "backup.age"
     assert await asyncio.to_thread(download, f"s3://{BUCKET}/prod/demo", path) == f"{target.url}/{found[0].name}"
     assert open_backup(path, [KEY]).manifest.revision == 50000
+    require_signature(open_backup(path, [KEY]), [parse_public_key(public_key(records().pki))], "the newest", found[0].name)
     assert await asyncio.to_thread(download, f"{target.url}/{found[1].name}", path) == f"{target.url}/{found[1].name}"
     assert open_backup(path, [KEY]).records == records()
     await store.delete(target, [found[1].name, "was-never-there.age"])

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sealcluster.pki.encryption import encryption_config
+from sealcluster.pki.encryption import with_key
 from sealcluster.rules.clusterfile import clusterfile
 from simulator import clock, invariants, scenarios, specs
 from simulator.release_records import restore
@@ -135,7 +135,7 @@ def test_every_control_plane_host_has_the_keys_that_encrypt_secrets_and_gets_new
         first = sim.management.pki.encryption
         assert keys(sim) == {"m1": first, "w1": ""}
         assert mode(sim.world.machine("m1"), ENCRYPTION) == 0o600
-        second = encryption_config("B" * 43 + "=")
+        second = with_key(first, "second", "B" * 43 + "=")
         sim.management.pki = replace(sim.management.pki, encryption=second)
         await sim.until(lambda _: keys(sim)["m1"] == second, 120)
         sim.wish(GROWN)

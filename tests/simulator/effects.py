@@ -149,6 +149,12 @@ class _CountedHost:
         name = f"{self._name}: run {job.step} #{attempt}"
         return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence))
 
+    async def announce(self, fence: Fence) -> None:
+        await self._effects.change(f"{self._name}: announce", lambda: self._inner.announce(fence))
+
+    async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
+        return await self._effects.read(lambda: self._inner.read_files(paths, cluster_id))
+
     async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
         name = f"{self._name}: send {digest[:8]}"
         return await self._effects.change(name, lambda: self._inner.send(digest, source, cluster_id, progress))

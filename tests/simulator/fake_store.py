@@ -10,6 +10,7 @@ from sealcluster.core import backup_content
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.ports import BackupTarget, Database, Records
+from sealcluster.pki.backup_signature import sign
 from simulator.clock import true_time
 
 TIMEOUT = 20.0
@@ -37,7 +38,7 @@ class FakeStore:
         """The newest first."""
         await self._call(f"listing {target.url}")
         found = [backup for backup, _ in self.objects.get(target.url, {}).values()]
-        return tuple(sorted(found, key=lambda backup: -backup.stored))
+        return backup_content.newest_first(found)
 
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
         """Store everything at the end, or nothing."""
@@ -50,8 +51,8 @@ class FakeStore:
             raise TransientError(f"storing a backup in {target.url}: 507 Insufficient Storage", reason="BackupFailed")
         found = backup_content.contents(content)
         assert found == backup_content.Contents(database.size, database.sha256), "the snapshot was damaged on the way"
-        files = backup_content.members(records, snapshot, found)
-        name = backup_content.object_name(snapshot)
+        files = backup_content.members(records, snapshot, found, sign)
+        name = backup_content.object_name(snapshot, records.series)
         backup = backup_content.backup_of(name, len(content), true_time())
         assert backup is not None
         self.objects.setdefault(target.url, {})[name] = (backup, files)

@@ -88,6 +88,8 @@ def _write_machine(machine: Machine, directory: Path) -> None:
     directory.mkdir(parents=True)
     (directory / "owner").write_text(f"{machine.owner.cluster_id} {machine.owner.name}\n")
     (directory / "fence").write_text(f"{machine.owner.cluster_id} {machine.fence}\n")
+    if machine.generation is not None:
+        (directory / "generation").write_text(f"{machine.owner.cluster_id} {machine.generation.line}\n")
     (directory / "journal").write_text("".join(f"{_journal_line(e)}\n" for e in machine.journal.values()))
     (directory / "managed").write_text("".join(f"{digest}  {path}\n" for path, digest in sorted(machine.managed.items())))
     files = {path: [machine.files.entries[path].mode, _base64(machine.files.entries[path].content)] for path in sorted(machine.managed)}
@@ -103,6 +105,8 @@ def restore_machine(machine: Machine, directory: Path) -> None:
     """Replace the machine's records and managed files with the stored ones."""
     machine.owner = host_records.owner((directory / "owner").read_text())
     machine.fence = host_records.fence((directory / "fence").read_text())
+    shown = directory / "generation"
+    machine.generation = host_records.generation(shown.read_text(), machine.owner) if shown.exists() else None
     machine.journal, _ = host_records.journal_and_jobs((directory / "journal").read_text().splitlines(), [])
     machine.managed = {line[66:]: line[:64] for line in (directory / "managed").read_text().splitlines()}
     for path, (mode, text) in _read(directory / "files.json").items():

@@ -39,6 +39,10 @@ RETIRE_AUTHORITIES_ANNOTATION = f"{GROUP}/retire-authorities"
 ROTATE_ENCRYPTION_KEY_ANNOTATION = f"{GROUP}/rotate-encryption-key"
 """A new value makes API servers encrypt Secrets with a new key, those that exist included."""
 
+TAKE_OVER_ANNOTATION = f"{GROUP}/take-over"
+"""The value of status.takeOver: manage the cluster with these records and the hosts' keys, although the hosts have seen newer records or
+another manager. Each value is valid only once."""
+
 APPROVE_ANNOTATION = f"{GROUP}/approve"
 """Digest of the updates that a person approves, if `spec.rollout.approval` is Manual."""
 

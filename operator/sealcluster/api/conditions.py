@@ -106,6 +106,7 @@ class Reason(StrEnum):
     PKI_MISSING = "PKIMissing"
     PKI_INVALID = "PKIInvalid"
     PKI_EXPIRED = "PKIExpired"
+    RECORDS_OUTDATED = "RecordsOutdated"
     STATE_UNREADABLE = "StateUnreadable"
     KUBEADM_INIT_FAILED = "KubeadmInitFailed"
     STATE_CONFLICT = "StateConflict"

@@ -95,10 +95,11 @@ class Host(ApiModel):
     and joins again. You can reuse a name for another machine once the previous machine has been released."""
 
     address: IPv4
-    """IPv4 address at which SealCluster reaches the host over SSH."""
+    """IPv4 address at which SealCluster reaches the host over SSH. To change it for a joined host, set nodeIP to the previous value."""
 
     node_ip: IPv4 | None = Field(default=None)
-    """IPv4 address of the Node, at which the other hosts reach this host. Default: address."""
+    """IPv4 address of the Node, at which the other hosts reach this host. Default: address. It cannot be changed once the
+    host has joined."""
 
     roles: Roles
     """Either control-plane or worker. If you change this role, the host is removed from the cluster and joins again. Add registry to

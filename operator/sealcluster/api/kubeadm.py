@@ -39,3 +39,12 @@ class KubeadmDocuments(ApiModel):
         """Values of patches.directory in init and join."""
         found = (document.get("patches") for document in (self.init, self.join))
         return tuple(str(patches["directory"]) for patches in found if isinstance(patches, Mapping) and patches.get("directory"))
+
+    @property
+    def api_server_flags(self) -> dict[str, str]:
+        """The API server's extraArgs, from the map of v1beta3 or the list of v1beta4."""
+        server = self.cluster.get("apiServer")
+        flags = server.get("extraArgs") if isinstance(server, dict) else None
+        if isinstance(flags, list):
+            flags = {str(flag.get("name")): flag.get("value") for flag in flags if isinstance(flag, dict)}
+        return {str(name): str(value) for name, value in flags.items() if value} if isinstance(flags, dict) else {}

@@ -377,7 +377,7 @@ class SealClusterStatus(StatusModel):
     """Kubernetes version of the cluster."""
 
     endpoint: Short | None = None
-    """URL of an API server of the cluster."""
+    """URL at which an API server of the cluster was seen to answer."""
 
     nodes: NodeCounts | None = None
     """Counts of ready and desired Nodes, for display."""
@@ -398,6 +398,9 @@ class SealClusterStatus(StatusModel):
     ) = None
     """When phases ran on the hosts, the oldest first. Keeps the last runs of each phase on each host. For display."""
 
+    take_over: Short | None = None
+    """Value for the annotation sealcluster.io/take-over. Present only while the hosts have seen newer records or another manager."""
+
     last_failure: Failure | None = None
     """Most recent failure. Kept until the cluster is Ready again."""
 
@@ -413,7 +416,10 @@ class SealClusterStatus(StatusModel):
     backups: (
         Annotated[tuple[BackupStatus, ...], Field(max_length=MAX_BACKUPS, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None
     ) = None
-    """The newest backups in the S3 store of spec.etcd.backup, the newest first."""
+    """The newest backups in the S3 store of spec.etcd.backup, the newest content first."""
+
+    backup_signing_key: Short | None = None
+    """Public key that verifies the backups. Keep it beside your age identity, for `sealcluster recover --signed-by`."""
 
     clusterfile: Annotated[str, StringConstraints(max_length=MAX_CLUSTERFILE)] | None = None
     """The cluster as a sealos Clusterfile, without secrets. If it has more than 262144 characters, a comment replaces it."""

@@ -181,6 +181,8 @@ class Opened:
 
     manifest: backup_content.Manifest
     records: Records
+    signature: backup_content.Signature | None = None
+    """Not verified yet: see `backup.signatures`."""
 
 
 def read_identities(path: Path) -> list[pyrage.x25519.Identity]:
@@ -278,7 +280,7 @@ def _read_tar(plain: IO[bytes], database: Path | None) -> Opened:
             seen.add(info.name)
     if manifest is None or seen != manifest.files.keys():
         raise ValueError("it is incomplete")
-    return Opened(manifest, backup_content.read_records(manifest, files))
+    return Opened(manifest, backup_content.read_records(manifest, files), backup_content.read_signature(files))
 
 
 def _copy(data: IO[bytes], target: Path | None) -> backup_content.Contents:

@@ -21,6 +21,7 @@ from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.ports import BackupTarget, Database, Records
 from sealcluster.images.registry.addresses import is_listed, is_local_address
+from sealcluster.pki.backup_signature import sign
 
 if TYPE_CHECKING:
     from obstore.store import ClientConfig, S3Credential
@@ -61,16 +62,17 @@ class S3Backups:
         found = (
             backup_content.backup_of(meta["path"], meta["size"], meta["last_modified"].timestamp()) for batch in batches for meta in batch
         )
-        return tuple(sorted((backup for backup in found if backup is not None), key=lambda backup: (-backup.stored, backup.name)))
+        return backup_content.newest_first(backup for backup in found if backup is not None)
 
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
         """See `core.ports.Backups`."""
         keys = parse_recipients(target.recipients)
-        members = backup_content.members(records, snapshot, backup_content.Contents(database.size, database.sha256))
+        members = backup_content.members(records, snapshot, backup_content.Contents(database.size, database.sha256), sign)
+        name = backup_content.object_name(snapshot, records.series)
         async with self._uploads, aclosing(encrypted(members, database, snapshot.time, keys)) as blocks:
             with _explained(f"storing a backup in {target.url} at {target.endpoint}"):
                 store = await self._open(target)
-                await obstore.put_async(store, backup_content.object_name(snapshot), blocks, chunk_size=PART, max_concurrency=PARALLEL)
+                await obstore.put_async(store, name, blocks, chunk_size=PART, max_concurrency=PARALLEL)
 
     async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
         """See `core.ports.Backups`."""
@@ -127,10 +129,10 @@ def download(url: str, target: Path) -> str:
 def _newest(store: S3Store, url: str, folder: str) -> str:
     """Path of the newest backup below a folder. Raises TerminalError if there is none, or if they are of several clusters."""
     found = [
-        (meta["last_modified"], meta["path"])
+        (backup.order, meta["path"])
         for batch in obstore.list(store, folder)
         for meta in batch
-        if backup_content.backup_of(meta["path"].rpartition("/")[2], 0, 0.0)
+        if (backup := backup_content.backup_of(meta["path"].rpartition("/")[2], 0, 0.0))
     ]
     folders = sorted({path.rpartition("/")[0] for _, path in found})
     if len(folders) == 1:

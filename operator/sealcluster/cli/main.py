@@ -27,6 +27,7 @@ from sealcluster.cli.commands.rotate_encryption_key import rotate_encryption_key
 from sealcluster.cli.commands.run import run
 from sealcluster.cli.commands.snapshots import snapshots
 from sealcluster.cli.commands.status import status
+from sealcluster.cli.commands.take_over import take_over
 from sealcluster.cli.commands.ui import ui
 from sealcluster.cli.commands.validate import validate
 from sealcluster.cli.commands.version import version, version_option
@@ -60,6 +61,7 @@ COMMANDS: dict[str, tuple[Callable[..., None], str]] = {
     "rotate-authorities": (rotate_authorities, "Replace a cluster's certificate authorities."),
     "rotate-encryption-key": (rotate_encryption_key, "Encrypt the cluster's Secrets with a new key."),
     "recover": (recover, "Bring back the records of a cluster from a backup."),
+    "take-over": (take_over, "Manage a cluster whose hosts have seen newer records."),
     "retry": (retry, "Resume with the manifest that was applied last."),
     "delete": (delete, "Clean and release the hosts, or leave them running."),
     "pivot": (pivot, "Hand a cluster over to an operator."),

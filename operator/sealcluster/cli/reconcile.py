@@ -61,8 +61,8 @@ def converge_annotated(context: Context, command: str, records: Records, annotat
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
 
-def delete_cluster(context: Context, request: Request, wait: WaitOptions) -> None:
-    """Cleans and releases every host, then deletes the records."""
+def delete_cluster(context: Context, request: Request, wait: WaitOptions, annotations: Mapping[str, str] | None = None) -> None:
+    """Cleans and releases every host, then deletes the records. `annotations` hold for this command only."""
     records = Records(context.common.root, request.cluster.name)
     handover.refuse(records.directory, "deleting")
     with cluster_lock.hold(records.directory, "delete"):
@@ -71,7 +71,7 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions) -> Non
         deleted = cluster.model_copy(update={"metadata": cluster.metadata.model_copy(update={"deletion_timestamp": when})})
         _check_lost_hosts(context, records, deleted, wait)
         deleted = _store(context, records, cluster, replace(request, cluster=deleted))
-        report = _reconcile(context, records, deleted, wait, Format.TEXT)
+        report = _reconcile(context, records, annotated(deleted, annotations or {}), wait, Format.TEXT)
         if not report.released:
             raise typer.Exit(errors.BLOCKED)
         context.environment.run(records.management.purge())

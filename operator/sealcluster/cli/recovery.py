@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from sealcluster.api import SealCluster
 from sealcluster.backup.archive import Opened
@@ -21,13 +22,20 @@ from sealcluster.core.backup_content import SNAPSHOT
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Records as BackupRecords
 from sealcluster.kube.pivot import Handover, Parcel
+from sealcluster.rules.what_ran import as_in_snapshot
+
+
+def manifest_of(found: BackupRecords, *, rebuild: bool) -> dict[str, Any]:
+    """The SealCluster to bring back. An update that waited at the time of the backup waits again, except in a rebuild."""
+    waited = bool(found.state.ran.spec) and not rebuild
+    return {**found.cluster, "spec": found.state.accepted} if waited else dict(found.cluster)
 
 
 @contextmanager
-def local_file(context: Context, backup: str) -> Iterator[Path]:
-    """The backup as a local file. One from an S3 store is deleted afterwards."""
+def local_file(context: Context, backup: str) -> Iterator[tuple[Path, str]]:
+    """The backup as a local file, and its URL if it comes from an S3 store. That file is deleted afterwards."""
     if not backup.startswith("s3://"):
-        yield Path(backup)
+        yield Path(backup), ""
         return
     private_files.make_folder(context.common.root)
     with tempfile.TemporaryDirectory(dir=context.common.root, prefix=".backup-") as folder:
@@ -35,7 +43,7 @@ def local_file(context: Context, backup: str) -> Iterator[Path]:
         with context.spinner(f"downloading {backup}"):
             name = context.environment.download_backup(backup, path)
         print_message(f"using {name}")
-        yield path
+        yield path, name
 
 
 @contextmanager
@@ -57,6 +65,7 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
     found = backup.records
     wanted = replace(found.state, from_backup=True)
     if database is not None:
+        wanted = as_in_snapshot(wanted, cluster.spec, backup.manifest.version)
         wanted = wanted.without_control_plane(backup.manifest.files[SNAPSHOT].sha256)
     records = Records(context.common.root, str(cluster.metadata.name))
     management, run = records.management, context.environment.run
@@ -103,7 +112,7 @@ def to_management_cluster(context: Context, management: ManagementOptions, clust
     """Writes the records to a namespace of a management cluster, where an operator takes the cluster over."""
     namespace = management.namespace or managed_cluster.selected_namespace(management)
     name = str(cluster.metadata.name)
-    parcel = Parcel(replace(found.state, from_backup=True), found.pki, found.kubeconfig or None, {}, found.cluster)
+    parcel = Parcel(replace(found.state, from_backup=True), found.pki, found.kubeconfig or None, {}, manifest_of(found, rebuild=False))
 
     async def work() -> list[list[str]]:
         async with context.environment.management_client(management.kubeconfig, management.context) as client:

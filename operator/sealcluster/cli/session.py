@@ -13,6 +13,7 @@ from sealcluster.api.field_errors import FieldError
 from sealcluster.cli.state.readonly import NoImages
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.engine import Desired, Engine, Ports, Report
+from sealcluster.phases.backups import saving_keys
 from sealcluster.rules.host_removal import ineffective_acknowledgement
 
 
@@ -87,6 +88,8 @@ def is_finished(report: Report) -> bool:
     """Returns True if the command has nothing left to wait for."""
     if report.view.deleting:
         return report.released or _needs_user(report)
+    if saving_keys(report.view):
+        return False
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
 
 

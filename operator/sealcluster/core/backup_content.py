@@ -8,8 +8,8 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict, dataclass, replace
 
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.ports import PKI, Records
@@ -17,6 +17,7 @@ from sealcluster.core.state import StateRecord
 
 FORMAT = 1
 MANIFEST, CLUSTER, STATE, KUBECONFIG, SNAPSHOT = "backup.json", "sealcluster.json", "state.json", "kubeconfig", "etcd.db"
+SIGNATURE = "signature.json"
 PKI_FOLDER = "pki/"
 AUTHORITIES = ("ca", "etcd", "proxy")
 PAIRS = (*AUTHORITIES, "sa")
@@ -24,7 +25,7 @@ PASSWORD, ENCRYPTION = "registry-password", "encryption.yaml"
 PKI_FILES = (*(f"{pair}.{kind}" for pair in PAIRS for kind in ("crt", "key")), PASSWORD)
 """Files that every cluster has. Clusters of early releases have no `encryption.yaml`."""
 
-_NAME = re.compile(r"([0-9]{1,12})-([0-9]{1,19})-([-.+0-9A-Za-z]{1,64})\.age")
+_NAME = re.compile(r"([0-9]{1,12})-([0-9]{1,19})-([-.+0-9A-Za-z]{1,64})(?:_([0-9]{1,18}))?\.age")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,12 +51,22 @@ class Manifest:
     files: Mapping[str, Contents]
 
 
+@dataclass(frozen=True, slots=True)
+class Signature:
+    """The member that proves who made the backup. Backups of early releases have none."""
+
+    name: str
+    """The name under which the backup was stored."""
+    value: str
+    """Signature of `signed_text`."""
+
+
 def contents(data: bytes) -> Contents:
     """Size and digest of these bytes."""
     return Contents(len(data), hashlib.sha256(data).hexdigest())
 
 
-def members(records: Records, snapshot: Snapshot, database: Contents) -> dict[str, bytes]:
+def members(records: Records, snapshot: Snapshot, database: Contents, sign: Callable[[PKI, bytes], str] | None = None) -> dict[str, bytes]:
     """The content of every member but the snapshot, by name, in order. `database` is the snapshot's own content."""
     files = {CLUSTER: json.dumps(records.cluster, indent=1).encode(), STATE: records.state.dumps().encode()}
     files |= {PKI_FOLDER + name: text.encode() for name, text in pki_files(records.pki).items()}
@@ -63,7 +74,29 @@ def members(records: Records, snapshot: Snapshot, database: Contents) -> dict[st
         files[KUBECONFIG] = records.kubeconfig.encode()
     found = {name: contents(data) for name, data in files.items()} | {SNAPSHOT: database}
     manifest = Manifest(records.name, records.state.cluster_id, snapshot.time, snapshot.revision, snapshot.version, found)
+    if sign is not None:
+        stored_as = object_name(snapshot, records.series)
+        signature = Signature(stored_as, sign(records.pki, signed_text(manifest, stored_as)))
+        files[SIGNATURE] = json.dumps(asdict(signature), indent=1).encode()
+        manifest = replace(manifest, files={**found, SIGNATURE: contents(files[SIGNATURE])})
     return {MANIFEST: json.dumps({"format": FORMAT, **asdict(manifest)}, indent=1).encode(), **files}
+
+
+def signed_text(manifest: Manifest, name: str) -> bytes:
+    """What the signature covers: the backup's name, and the manifest with the digests of all other members."""
+    files = {member: found for member, found in manifest.files.items() if member != SIGNATURE}
+    return json.dumps({"name": name, **asdict(replace(manifest, files=files))}, sort_keys=True).encode()
+
+
+def read_signature(files: Mapping[str, bytes]) -> Signature | None:
+    """Parses the signature among the members; None if there is none. Raises ValueError if it is malformed."""
+    if SIGNATURE not in files:
+        return None
+    try:
+        found = json.loads(files[SIGNATURE])
+        return Signature(str(found["name"]), str(found["value"]))
+    except (KeyError, TypeError, ValueError, RecursionError) as error:
+        raise ValueError(f"its member {SIGNATURE} is invalid") from error
 
 
 def read_manifest(data: bytes) -> Manifest:
@@ -107,12 +140,20 @@ def pki_of(files: Mapping[str, str]) -> PKI:
     return PKI(ca=ca, etcd=etcd, proxy=proxy, sa=sa, registry_password=files[PASSWORD], encryption=files.get(ENCRYPTION, ""))
 
 
-def object_name(snapshot: Snapshot) -> str:
-    """Name of the backup with this snapshot. The same snapshot always gets the same name."""
-    return f"{snapshot.time:.0f}-{snapshot.revision}-{snapshot.version}.age"
+def object_name(snapshot: Snapshot, series: int = 0) -> str:
+    """Name of the backup with this snapshot. It has all that orders backups: nobody but the user can look inside."""
+    suffix = f"_{series}" if series else ""
+    return f"{snapshot.time:.0f}-{snapshot.revision}-{snapshot.version}{suffix}.age"
 
 
 def backup_of(name: str, size: int, stored: float) -> Backup | None:
     """The backup with this object name; None if it is another object."""
     match = _NAME.fullmatch(name)
-    return None if match is None else Backup(name, float(match[1]), int(match[2]), match[3], size, stored)
+    if match is None:
+        return None
+    return Backup(name, float(match[1]), int(match[2]), match[3], size, stored, int(match[4] or 0))
+
+
+def newest_first(backups: Iterable[Backup]) -> tuple[Backup, ...]:
+    """The backups in the order of their content. `recover` takes the first one, and retention counts from it."""
+    return tuple(sorted(backups, key=lambda backup: (backup.order, backup.name), reverse=True))

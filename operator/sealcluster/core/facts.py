@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from sealcluster.core.generation import Generation
+
 
 @dataclass(frozen=True, slots=True)
 class Owner:
@@ -118,7 +120,14 @@ class Backup:
     size: int
     """Bytes."""
     stored: float
-    """When it was stored, by the store's clock. Only this order tells which one is the newest, because the clocks of hosts may jump."""
+    """When it was stored, by the store's clock."""
+    series: int = 0
+    """Rises where revisions cannot tell the order: when etcd went back to a lower one, and when only the keys are new."""
+
+    @property
+    def order(self) -> tuple[int, int, float]:
+        """Greater for newer content. Old data may be uploaded late, and the clocks of hosts may jump."""
+        return self.series, self.revision, self.time
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,6 +190,10 @@ class HostFacts:
     owner: Owner | None = None
     fence: int = 0
     """The highest fencing number that the host has seen; 0: none."""
+    generation: Generation | None = None
+    """The newest generation of its owner's records that the host was shown."""
+    node_address: str = ""
+    """The address with which kubeadm has set up the kubelet; empty: unknown."""
     journal: Mapping[str, JournalEntry] = field(default_factory=dict)
     """Latest entry of each step, in the order of the journal. Only this order tells which came first, because the host's clock may jump."""
     jobs: Mapping[str, JobFacts] = field(default_factory=dict)

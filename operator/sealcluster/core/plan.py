@@ -127,6 +127,17 @@ class Problem:
 
 
 @dataclass(frozen=True, slots=True)
+class Hold:
+    """Why the records must not be applied to the cluster. Only snapshots of etcd are taken meanwhile."""
+
+    waiting_for: str
+    problem: Problem | None = None
+    """None if it ends by itself."""
+    take_over: str = ""
+    """Value of the annotation that ends it; empty: none does."""
+
+
+@dataclass(frozen=True, slots=True)
 class PhasePlan:
     """What one phase still has to do."""
 

@@ -14,6 +14,7 @@ from typing import Any, Protocol
 from sealcluster.core.builtin import Origin
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, ServingRequest, Snapshot
+from sealcluster.core.generation import Generation
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.paths import ADDRESS_UNIT
@@ -105,6 +106,8 @@ class Fence:
 
     cluster_id: str
     number: int
+    generation: Generation | None = None
+    """The host keeps it unless it has a later one, and refuses the job if that is of another manager."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +145,14 @@ class HostPort(Protocol):
         a higher fencing number, TerminalError HostOfAnotherCluster if the host belongs to another cluster, and TransientError if the connection is
         lost (the job continues) or a reboot interrupted the job.
         """
+        ...
+
+    async def announce(self, fence: Fence) -> None:
+        """Show the host the generation, without a job. Raises the same errors as `run`."""
+        ...
+
+    async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
+        """Return the texts of those of these small files that exist. They may be secret. Raises the same errors as `send`."""
         ...
 
     async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
@@ -276,6 +287,10 @@ class Certs(Protocol):
 
     async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
         """Return the PKI with a new CA beside each one (`core.authorities`). From then on, the new ones sign."""
+        ...
+
+    def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
+        """Return True if the CA with this certificate has signed the link of this CA (`core.authorities`)."""
         ...
 
     def encryption_key(self) -> str:
@@ -482,6 +497,8 @@ class Records:
     state: StateRecord
     pki: PKI
     kubeconfig: str = field(default="", repr=False)
+    series: int = 0
+    """`Backup.series` of the backup that is to hold them."""
 
     @property
     def name(self) -> str:
@@ -525,11 +542,11 @@ class Backups(Protocol):
     """
 
     async def list(self, target: BackupTarget) -> tuple[Backup, ...]:
-        """Return the backups in the folder, the newest first. Other objects there are ignored."""
+        """Return the backups in the folder, the newest content first. Other objects there are ignored."""
         ...
 
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
-        """Encrypt and store a backup. It appears in the store as a whole or not at all."""
+        """Sign, encrypt and store a backup. It appears in the store as a whole or not at all."""
         ...
 
     async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:

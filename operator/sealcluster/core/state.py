@@ -12,12 +12,15 @@ from dataclasses import dataclass, field, fields, replace
 from typing import Any, TypeVar
 
 from sealcluster.api.hosts import SEALOS_ROLES
+from sealcluster.core.generation import Generation
 
 FORMAT = 1
 TAKEOVERS = 1000
 """More than the number of times that operators take a cluster over with an old record, or after a backup, before anybody notices."""
 MAX_INDENTED = 50
 """Number of hosts up to which the JSON has line breaks. Larger records are written often, and line breaks make that ten times slower."""
+KEPT_GENERATIONS = 32
+"""Earlier generations that a record knows by their IDs. Hosts that lag further behind are recognised by the number."""
 MAINTENANCE = "maintenance"
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
@@ -150,6 +153,20 @@ class EncryptionRecord(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class RanRecord(Record):
+    """What the control plane runs while the spec asks for other images or settings. Empty at all other times."""
+
+    spec: Mapping[str, Any] = field(default_factory=dict)
+    """The fields of the spec that only an update brings to hosts, as in YAML."""
+    version: str = ""
+    """Kubernetes version of these images."""
+    images: Mapping[str, ImageRecord] = field(default_factory=dict)
+    """What their references named, by name."""
+    in_force: bool = False
+    """True while these fields replace those of the spec, because the control plane is built again from a snapshot."""
+
+
+@dataclass(frozen=True, slots=True)
 class StateRecord(Record):
     """The state record of one cluster."""
 
@@ -191,10 +208,37 @@ class StateRecord(Record):
     encryption: EncryptionRecord = field(default_factory=EncryptionRecord)
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
-    seen a higher fencing number. Nothing is changed on any host until a control-plane host was seen with the same keys."""
+    seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
+    them, or a person takes the cluster over."""
+    generation: str = ""
+    """The current `Generation` as text. Empty until the running cluster is first changed."""
+    earlier_generations: tuple[str, ...] = ()
+    """IDs of those before it, the oldest first."""
+    newer_generation: str = ""
+    """The newest generation that a host has shown and that this record never had."""
+    ran: RanRecord = field(default_factory=RanRecord)
+    backed_up_keys: str = ""
+    """Digest of the keys after whose change a backup was last stored."""
     rebuild: str = ""
     """Digest (SHA-256, hex) of the snapshot of etcd from which `kubeadm init` has to build the control plane again, because all its hosts were lost.
     Empty: no such thing was asked for, or it is done."""
+
+    @property
+    def current_generation(self) -> Generation:
+        """The generation that hosts are shown."""
+        return Generation.parse(self.generation) or Generation()
+
+    def knows(self, generation: Generation) -> bool:
+        """True if this record has, or once had, this generation."""
+        ids = (*self.earlier_generations, self.current_generation.id)
+        return generation.id in ids or generation.number < int(ids[0].partition(":")[0])
+
+    def with_generation(self, parts: Mapping[str, str], manager: str = "") -> StateRecord:
+        """A copy with the next generation. Other parts, and by default the manager, stay."""
+        now = self.current_generation
+        new = Generation(now.number + 1, manager or now.manager, tuple(sorted({**dict(now.parts), **parts}.items())))
+        earlier = (*self.earlier_generations, now.id)[-KEPT_GENERATIONS:]
+        return replace(self, generation=str(new), earlier_generations=earlier)
 
     def with_host(self, entry: InventoryEntry) -> StateRecord:
         """A copy with this entry in the inventory."""
@@ -216,7 +260,7 @@ class StateRecord(Record):
         """A copy from which the next `kubeadm init` builds the control plane again, after all its hosts were lost. `snapshot`: see `rebuild`."""
         workers = {name: entry for name, entry in self.inventory.items() if "control-plane" not in entry.roles}
         fence = self.fence + TAKEOVERS  # newer than every record that was written since the backup
-        return replace(self, fence=fence, rebuild=snapshot, init=InitRecord(), inventory=workers, changing="", from_backup=False)
+        return replace(self, fence=fence, rebuild=snapshot, init=InitRecord(), inventory=workers, changing="", from_backup=True)
 
     def with_guest(self, image: str, record: GuestRecord) -> StateRecord:
         """A copy with this result for the application image."""
@@ -259,6 +303,9 @@ class StateRecord(Record):
             )
             for name, entry in data.get("inventory", {}).items()
         }
+        data["earlier_generations"] = tuple(data.get("earlier_generations", ()))
+        images = {name: _parse(ImageRecord, image) for name, image in data.get("ran", {}).get("images", {}).items()}
+        data["ran"] = _parse(RanRecord, {**data.get("ran", {}), "images": images})
         data["init"] = _parse(InitRecord, data.get("init", {}))
         data["restore"] = _parse(RestoreRecord, data.get("restore", {}))
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))

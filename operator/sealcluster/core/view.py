@@ -11,7 +11,7 @@ from sealcluster.core.container_images import registry_content
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, NodeFacts
 from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
-from sealcluster.core.plan import Action, Failure, Problem
+from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.updates import API_SERVER_MANIFEST, Updates
@@ -119,10 +119,18 @@ class HostView:
 
     @property
     def node_ip(self) -> str:
-        """Address inside the cluster."""
-        if self.spec is not None:
-            return self.spec.node_ip or self.spec.address
-        return (self.entry.node_ip or self.entry.address) if self.entry else ""
+        """Address inside the cluster. A host keeps the one with which it joined, whatever the spec says.
+
+        The host is asked first: an earlier release may have put another address on record.
+        """
+        recorded = (self.entry.node_ip or self.entry.address) if self.entry else ""
+        if self.facts is not None and (self.done(JOINED) or self.done(INITIALIZED)):
+            recorded = self.facts.node_address or recorded
+        elif self.facts is not None and self.spec is not None:
+            recorded = ""
+        if recorded or self.spec is None:
+            return recorded
+        return self.spec.node_ip or self.spec.address
 
     def done(self, step: str, digest: str | None = None) -> bool:
         """True if the host's journal has this step as done. False while the host is unreachable."""
@@ -208,6 +216,8 @@ class ClusterView:
     """Why the object's newest spec was refused. `spec` is then the last accepted one."""
     problems: tuple[Problem, ...] = ()
     """Problems of the observation itself that concern no single host, such as a missing pull secret."""
+    hold: Hold | None = None
+    """Set while the records may be older than the cluster, or another manager has it."""
 
     def clock_of(self, host: HostView) -> float:
         """The host's clock, which its journal and its certificates go by. The operator's own clock may have jumped since the observation."""

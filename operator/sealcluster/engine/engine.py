@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import SealError
@@ -25,11 +26,13 @@ from sealcluster.engine.planner import Planner
 from sealcluster.engine.polling import POLL, Pace, Polling
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.progress_deadline import ProgressDeadline
+from sealcluster.engine.records_guard import RecordsGuard, forbidden, held
 from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.engine.scheduler import Scheduler
 from sealcluster.engine.state_store import StateStore, with_accepted
 from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.pull_images import pull_action
+from sealcluster.rules.what_ran import spec_that_ran
 from sealcluster.status.report import Report, all_problems, make_report
 
 FAST_PASS, LONGEST_PAUSE = 0.1, 2.0
@@ -57,6 +60,10 @@ class Engine:
         self._ports = ports
         self._state_store = StateStore(ports.management, holder)
         self._observer = Observer(desired, ports, Budgets(limits or Limits()), self._state_store)
+        self._wanted = desired
+        self._returned = False
+        """True while the observer has the spec that ran instead of the wanted one."""
+        self._guard = RecordsGuard(self._observer)
         self._listener = listener
         self._planner = Planner(phases)
         self._reference_watch = ReferenceWatch(ports.management, ports.clock)
@@ -75,10 +82,10 @@ class Engine:
     # --- for callers -------------------------------------------------------------------------------------------
     def update(self, desired: Desired) -> None:
         """Take a new generation or annotation, from the next pass on; a pause at once. Jobs that run on hosts go on."""
-        old = self._observer.desired
+        old, self._wanted = self._wanted, desired
         if old == desired:
             return  # the event of our own status update
-        self._observer.desired = desired
+        self._observer.desired = desired  # until the next pass has read the record, see `_follow_wanted`
         if desired.spec.paused:  # before the next pass, which first observes every host
             self._scheduler.pause()
         if (old.generation, old.retry, old.deleting) != (desired.generation, desired.retry, desired.deleting):
@@ -104,13 +111,16 @@ class Engine:
             except SealError as error:  # an image that cannot be pulled is a problem of the plan, not its end
                 self._results.failed(pull_action(arch), error)
         await self._observer.observe_all()
+        await self._state_store.peek()  # its manager may have shown the hosts a new generation meanwhile
+        while await self._guard.review(self._observer.view({})):
+            pass
         if backups and self._observer.backup_store.due(self._observer.desired):
             await self._observer.observe_backups()
         self._observer.to_drain = _drains(self._planner.plans(self._observer.view({})))
         if self._observer.to_drain:
             await self._observer.observe_cluster()
         view = self._observer.view({})
-        return make_report(view, self._planner.phases, _without_housekeeping(self._planner.plans(view)), {}, {})
+        return make_report(view, self._planner.phases, _without_housekeeping(self._plans(view)), {}, {})
 
     async def run(self, until: Callable[[Report], bool] | None = None) -> Report:
         """Work until `until` returns True (CLI), or for ever (operator). Raises Fenced if another operator takes over."""
@@ -123,6 +133,7 @@ class Engine:
         ]
         try:
             await self._state_store.take_over(self._ports.new_id, self._accept)
+            self._follow_wanted()
             await self._observer.observe_all()
             self._resolver.forget_others()
             if until is not None:
@@ -148,24 +159,46 @@ class Engine:
                 await self._failure_log.flush()
 
     def _accept(self, record: StateRecord) -> StateRecord:
-        desired = self._observer.desired
+        desired = self._wanted
         return record if desired.refused or desired.deleting else with_accepted(record, desired.spec)
 
     def _failing_spec(self) -> SealClusterSpec | None:
         return self._observer.desired.spec if self._observer.failures or self._observer.problems else None
 
     # --- one pass ----------------------------------------------------------------------------------------------
+    def _follow_wanted(self) -> None:
+        """Work towards the wanted spec, or towards the one that ran while a control plane is built again."""
+        state, wanted = self._state_store.state, self._wanted
+        self._returned = state.ran.in_force
+        self._observer.desired = replace(wanted, spec=spec_that_ran(wanted.spec, state)) if self._returned else wanted
+
+    def _plans(self, view: ClusterView) -> dict[str, PhasePlan]:
+        return held(view, self._planner.phases, self._planner.plans(view))
+
+    async def _decide(self) -> tuple[ClusterView, dict[str, PhasePlan], float]:
+        """The view and its plans, once the records were compared with the hosts, and when the work on them began."""
+        while True:
+            # Observations from before a change of the spec say nothing about the new spec.
+            while self._changed.is_set() or self._returned != self._state_store.state.ran.in_force:
+                self._changed.clear()
+                self._follow_wanted()
+                await self._polling.refresh()
+                await self._state_store.update(self._accept)
+            began = monotonic()
+            self._resolver.forget_others()
+            view = self._observer.view(self._scheduler.running)
+            if await self._guard.review(view):
+                continue
+            plans, phases = self._plans(view), self._planner.phases
+            ready = (a for plan in plans.values() for a in plan.actions if not a.waiting_for and a.key not in view.failures)
+            if not await self._guard.record(view, working=any(not phases[a.phase].local for a in ready)):
+                return view, plans, began
+
     async def _pass(self) -> Report:
-        while self._changed.is_set():  # observations from before a change of the spec say nothing about the new spec
-            self._changed.clear()
-            await self._polling.refresh()
-            await self._state_store.update(self._accept)
+        view, plans, began = await self._decide()
         self._background.observe_backups()
-        began = monotonic()
-        self._resolver.forget_others()
-        view = self._observer.view(self._scheduler.running)
         self._pace.count(self, len(view.hosts))
-        plans = self._planner.plans(view)
+        self._scheduler.cancel(forbidden(view, self._planner.phases))
         self._observer.to_drain = _drains(plans)
         self._scheduler.cancel_obsolete(view, plans)
         self._scheduler.start(view, plans)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
-from sealcluster.core.errors import JobFailed, StateConflict, TransientError
+from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.ops import PIECE, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
@@ -58,11 +58,21 @@ class Executor:
     # --- hosts -------------------------------------------------------------------------------------------------
     async def run(self, host: str, job: Job, *, reason: str) -> JobResult:
         """Start the next attempt of a job, or attach to the one that runs."""
+        state = self._state_store.state
+        if self._plan is not None and self._plan.hold is not None:
+            # Another manager may be the right one. It must not be shut out, so we borrow the host's own number.
+            seen = self._observer.facts.get(host)
+            try:
+                return await self._run(host, job, Fence(state.cluster_id, seen.fence if seen else 0), reason)
+            except Fenced as error:
+                raise StateConflict(error.message) from error
         if job.step != FENCE:
             await self._first_touch(host)
+        return await self._run(host, job, self._observer.fence, reason)
+
+    async def _run(self, host: str, job: Job, fence: Fence, reason: str) -> JobResult:
         facts = self._observer.facts.get(host)
         running = facts.jobs.get(job.step) if facts else None
-        fence = Fence(self._state_store.state.cluster_id, self._state_store.state.fence)
         port = self._observer.port(host)
         if running is not None and running.state == "running":
             attached = Job(job.step, running.digest, job.op, job.timeout)

@@ -160,6 +160,7 @@ def make_view(observer: Observer, names: Iterable[str], running: Mapping[str, Ac
         kubeconfig_renewal=observer.kubeconfig_renewal,
         refused=observer.desired.refused,
         problems=observer.problems,
+        hold=observer.hold,
         backups=observer.backup_store.found,
         annotations=dict(observer.desired.annotations),
         labels=dict(observer.desired.labels),

@@ -11,13 +11,14 @@ from itertools import islice
 from typing import Any
 
 from sealcluster.api import DeletionPolicy, Host, Reboot
-from sealcluster.core.authorities import AUTHORITY_PATHS
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
+from sealcluster.core.generation import Generation
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.key_files import AUTHORITY_FILES
 from sealcluster.core.paths import ADDRESS_UNIT
-from sealcluster.core.plan import CONNECT, Action, Failure, Problem
-from sealcluster.core.ports import PKI, Endpoint, FactsQuery, HostPort, HostTarget, Workload
+from sealcluster.core.plan import CONNECT, Action, Failure, Hold, Problem
+from sealcluster.core.ports import PKI, Endpoint, FactsQuery, Fence, HostPort, HostTarget, Workload
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import BOOT_TIME, INITIALIZED, JOINED, ClusterView, HostView
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
@@ -28,7 +29,6 @@ from sealcluster.engine.connections import FirstHostKeys, SecretCache, ssh_secre
 from sealcluster.engine.observations import Observation, ObservedFacts, make_view
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.state_store import StateStore
-from sealcluster.phases.certificate_authorities import unknown_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.kubeadm_inputs import certificate_policy, node_identity
 from sealcluster.rules.load_balancer import balancer_targets
@@ -68,6 +68,7 @@ class Observer:
     kubeconfig_renewal: float | None = None
     config_texts: dict[tuple[str, str, str], str] = field(default_factory=dict)
     problems: tuple[Problem, ...] = ()
+    hold: Hold | None = None
     drained: set[str] = field(default_factory=set)
     differences: dict[str, tuple[str, ...]] = field(default_factory=dict)
     to_drain: tuple[str, ...] = ()
@@ -122,6 +123,14 @@ class Observer:
     def facts(self) -> Mapping[str, HostFacts]:
         """The last facts of each reachable host."""
         return ObservedFacts(self.observations)
+
+    @property
+    def fence(self) -> Fence:
+        """What hosts are shown with each job."""
+        generation = Generation.parse(self.state.generation)
+        if generation is not None and self.pki is not None:
+            generation = generation.proven(self.pki.sa[1])
+        return Fence(self.state.cluster_id, self.state.fence, generation)
 
     def port(self, host: str) -> HostPort:
         """The connection to a host that was observed."""
@@ -284,8 +293,8 @@ class Observer:
         balancers = balancer_targets(self.desired.spec) if touched and not host.is_control_plane else ()
         etcd, certificates = touched and host.was_control_plane, touched and host.is_control_plane
         ports = () if touched else checked_ports(self.desired.spec)
-        files = (ENCRYPTION_PATH,) if certificates and self.state.hardened else ()
-        authorities = AUTHORITY_PATHS if certificates else ()
+        files = (ENCRYPTION_PATH,) if etcd and self.state.hardened else ()
+        authorities = AUTHORITY_FILES if etcd else ()
         probe = (*self._join_targets(host), *self._joining_targets(host), *self._address_targets(host))
         return FactsQuery(
             files=(*files, *authorities),
@@ -307,7 +316,8 @@ class Observer:
             return ()
         ports = join_ports(self.desired.spec, control_plane=host.is_control_plane)
         serving = sorted((self.cluster.ready_control_plane or {self.state.init.host}) - {host.name})
-        addresses = [str(spec.node_ip or spec.address) for spec in map(self.host_spec, serving) if spec is not None]
+        specs = (spec for spec in map(self.host_spec, serving) if spec is not None)
+        addresses = [HostView(h.name, h, self.state.inventory.get(h.name), self.facts.get(h.name)).node_ip for h in specs]
         return tuple((address, port) for address in addresses for port in ports)
 
     def _joining_targets(self, host: HostView) -> tuple[tuple[str, int], ...]:
@@ -455,8 +465,7 @@ class Observer:
 
     def view(self, running: Mapping[str, Action], names: tuple[str, ...] | None = None) -> ClusterView:
         """Everything known now, immutable. `names`: only these hosts."""
-        view = make_view(self, self.names() if names is None else names, running)
-        return replace(view, problems=(*view.problems, *unknown_keys(view))) if self.state.from_backup else view
+        return make_view(self, self.names() if names is None else names, running)
 
 
 CLUSTER = ""

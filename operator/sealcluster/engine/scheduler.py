@@ -107,6 +107,12 @@ class Scheduler:
         for task in self._tasks.values():
             task.cancel()
 
+    def cancel(self, phases: AbstractSet[str]) -> None:
+        """Cancel the actions of these phases, as a pause does."""
+        for queue, action in self.running.items():
+            if action.phase in phases:
+                self._tasks[queue].cancel()
+
     def cancel_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> None:
         """Cancel actions on hosts that are leaving, unless they are planned there. Their jobs end by themselves, or cleaning ends them; this is as safe
         as a crash."""

@@ -7,12 +7,14 @@ import contextlib
 import logging
 from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import dataclass, replace
+from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
+from sealcluster.rules.what_ran import before_change
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -183,7 +185,11 @@ def _held(record: StateRecord, fence: int, holder: str) -> StateRecord:
 
 def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
     """The record with `spec` as the last accepted one, unless it was changed during `kubeadm init` so that it does not fit the new cluster."""
-    return record if validate_change(record.made_from, spec) else replace(record, accepted=spec.dump())
+    return record if validate_change(record.made_from, spec) else _accepted(record, spec.dump())
+
+
+def _accepted(record: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
+    return replace(before_change(record, spec), accepted=spec)
 
 
 def accepted_spec(record: StateRecord | None) -> SealClusterSpec | None:

@@ -92,6 +92,14 @@ class SshHost:
             take(output.stdout.decode(errors="backslashreplace"))
         return output.rc
 
+    async def announce(self, fence: Fence) -> None:
+        """Show a host of this cluster a generation of the records."""
+        await transfer.announce(self._connection, self._layout, fence)
+
+    async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
+        """Read small files from a host of this cluster."""
+        return await transfer.read_files(self._connection, self._layout, paths, cluster_id)
+
     async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
         """Upload one content part to the store of a host of this cluster. Returns the number of bytes sent."""
         return await transfer.send(self._connection, self._layout, digest, source, cluster_id, progress)

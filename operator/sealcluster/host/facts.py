@@ -68,6 +68,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         return printable(texts.get(title, ""), limit)
 
     journal, jobs = host_records.journal_and_jobs(lines("journal"), lines("jobs"))
+    owner = host_records.owner(texts.get("owner", ""))
     replies = [line.split() for line in lines("answers")]
     answers, refused = (frozenset((f[0], linux.integer(f[1])) for f in replies if len(f) == words) for words in (2, 3))
     return HostFacts(
@@ -102,7 +103,9 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         shutdown_blocked="shutdown-blocked" in raw,
         directories_missing=frozenset(lines("directories-missing")) & frozenset(query.directories),
         leftovers=tuple(printable(line, MAX_LINE) for line in lines("leftovers")[:MAX_LEFTOVERS]),
-        owner=host_records.owner(texts.get("owner", "")),
+        owner=owner,
+        generation=host_records.generation(texts.get("generation", ""), owner),
+        node_address=host_records.node_address(texts.get("kubelet-flags", "")),
         fence=host_records.fence(texts.get("fence", "")),
         journal=journal,
         jobs=jobs,

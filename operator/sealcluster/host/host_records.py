@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import ipaddress
 import re
 
 from sealcluster.core.facts import JobFacts, JournalEntry, Owner, Snapshot, StaticPod
+from sealcluster.core.generation import Generation
 from sealcluster.host.linux import number
 
 HOSTS_BEGIN = "# BEGIN sealcluster"
@@ -33,6 +35,21 @@ def fence(content: str) -> int:
     """Parse the fence file: ``<cluster id> <number>``; 0 if it is missing or malformed."""
     words = content.split()
     return (number(words[1]) or 0) if len(words) == 2 else 0
+
+
+def generation(content: str, of: Owner | None) -> Generation | None:
+    """Parse the file ``<cluster id> <generation>``; None if it is missing, malformed, or of a former owner."""
+    cluster_id, _, rest = content.partition(" ")
+    return Generation.parse(rest) if of is not None and of.cluster_id == cluster_id else None
+
+
+def node_address(flags: str) -> str:
+    """The IPv4 address in the kubelet's flag ``--node-ip``; empty if there is none."""
+    found = re.search(r"--node-ip=([0-9.]+)", flags)
+    try:
+        return str(ipaddress.IPv4Address(found[1])) if found else ""
+    except ValueError:
+        return ""
 
 
 def journal_entry(line: str) -> JournalEntry | None:

@@ -15,7 +15,7 @@ from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, Value, is_repeatable, secrets_of, unit_of
 from sealcluster.core.ports import Fence
 from sealcluster.host.operations import SHARED, JobFiles, recipe
-from sealcluster.host.output import owned_by_another_cluster, sections, unclaimed
+from sealcluster.host.output import managed_by_another, owned_by_another_cluster, sections, unclaimed
 from sealcluster.host.scripts import STRICT, Layout, assemble, nonce, program
 from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.redact import Redactor, decode_log, decode_printable
@@ -68,6 +68,7 @@ class JobAttempt:
             "R": layout.prefix,
             "cluster": self.fence.cluster_id,
             "fence": self.fence.number,
+            "generation": self.fence.generation.line if self.fence.generation else "",
             "step": self.job.step,
             "digest": self.job.digest,
             "attempt": self.number,
@@ -179,6 +180,8 @@ class JobRunner:
                         host=host,
                         step=step,
                     )
+                case "managed":
+                    raise managed_by_another(f"running {step}", host, " ".join(words))
                 case "interrupted":
                     raise TransientError(
                         f"running {step} on host {host}: attempt {attempt.number} was interrupted",

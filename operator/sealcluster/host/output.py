@@ -35,6 +35,15 @@ def owned_by_another_cluster(doing: str, host: str, owner: str, step: str | None
     )
 
 
+def managed_by_another(doing: str, host: str, manager: str) -> TransientError:
+    """The host has a generation of another manager. Its next observation tells whether that is true of the cluster."""
+    return TransientError(
+        f"{doing} on host {host}: the host has another manager, {manager[:100]}",
+        host=host,
+        remedy="if the cluster has no other manager, delete /var/lib/sealcluster/generation on the host",
+    )
+
+
 def unclaimed(doing: str, host: str, step: str | None = None) -> TransientError:
     """The host was never claimed, or was released in the meantime."""
     return TransientError(

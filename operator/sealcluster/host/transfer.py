@@ -1,17 +1,19 @@
-"""Uploads content parts to a host's store (one at a time, resumable, verified on the host), and reads snapshots of etcd from it."""
+"""Uploads content parts to a host's store (one at a time, resumable, verified on the host), and reads snapshots of etcd and keys from it."""
 
 from __future__ import annotations
 
 import asyncio
+import base64
+import binascii
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
 from sealcluster.core.errors import TransientError
-from sealcluster.core.ports import Database, Progress
+from sealcluster.core.ports import Database, Fence, Progress
 from sealcluster.host.host_records import is_digest
 from sealcluster.host.linux import number
-from sealcluster.host.output import owned_by_another_cluster, text, unclaimed
+from sealcluster.host.output import managed_by_another, owned_by_another_cluster, text, unclaimed
 from sealcluster.host.scripts import Layout, program
 from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import INPUT_BLOCK, Connection
@@ -88,6 +90,36 @@ async def read_snapshot(connection: Connection, layout: Layout, snapshot: int, c
         if size is None or not is_digest(words[1]):
             raise TransientError(f"{doing} on host {host}: there is no such snapshot any more", host=host)
         yield Database(size, words[1], channel.blocks())
+
+
+async def announce(connection: Connection, layout: Layout, fence: Fence) -> None:
+    """See `core.ports.HostPort.announce`."""
+    doing = "showing the generation of the records"
+    values = {"R": layout.prefix, "cluster": fence.cluster_id, "generation": fence.generation.line if fence.generation else ""}
+    output = await connection.execute(program("announce", values), within=60, doing=doing)
+    verb, *words = text(output.stdout).rpartition("\n")[2].split(" ")
+    _check_owner(verb, words, doing, connection.name)
+    if verb == "managed":
+        raise managed_by_another(doing, connection.name, " ".join(words))
+    if verb != "shown":
+        raise TransientError(f"{doing} on host {connection.name}: exit code {output.rc}", host=connection.name)
+
+
+async def read_files(connection: Connection, layout: Layout, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
+    """See `core.ports.HostPort.read_files`. No error quotes the output."""
+    doing = "reading files"
+    script = program("read_files", {"R": layout.prefix, "cluster": cluster_id, "paths": list(paths)})
+    output = await connection.execute(script, within=60, doing=doing)
+    lines = [line.split(" ") for line in text(output.stdout).split("\n")]
+    _check_owner(lines[-1][0], lines[-1][1:], doing, connection.name)
+    failed = TransientError(f"{doing} on host {connection.name}: the answer is incomplete (exit code {output.rc})", host=connection.name)
+    if output.rc or ["files"] not in lines:
+        raise failed
+    try:
+        found = {path: base64.b64decode("".join(rest), validate=True) for path, *rest in lines if path in paths}
+    except (binascii.Error, ValueError):
+        raise failed from None
+    return {path: content.decode(errors="replace") for path, content in found.items()}
 
 
 def _check_owner(verb: str, words: Sequence[str], doing: str, host: str) -> None:

@@ -8,15 +8,17 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sealcluster.api import API_VERSION, KIND, duration
-from sealcluster.core.backup_content import object_name
-from sealcluster.core.facts import Backup
-from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
+from sealcluster.api import API_VERSION, KIND
+from sealcluster.api.conditions import Reason
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, action_key
 from sealcluster.core.ports import Records
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.etcd_snapshots import TAKE, healthy, why_due
+from sealcluster.rules.backups import NextBackup, next_backup, outdated_backups
+from sealcluster.rules.etcd_snapshots import TAKE, after_new_keys, unsaved_keys
+from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
+from sealcluster.rules.what_ran import spec_of_snapshot
 
 SAVE = ActionType("save", "store the snapshot of {subject} as a backup")
 DELETE = ActionType("delete", "delete old backups")
@@ -42,23 +44,26 @@ class StoreBackups(Phase):
             return PhasePlan()
         if view.backups.problem is not None:
             return PhasePlan(problems=(replace(view.backups.problem, phase=self.name),))
+        if view.hold is not None:  # old records must not become the newest backup
+            text = f"storing a backup: waiting for {view.hold.waiting_for}"
+            return PhasePlan(problems=(Problem(Reason.BACKUP_FAILED, text, phase=self.name, terminal=False, housekeeping=True),))
         actions = []
-        host = _source(view)
-        if host is not None and view.observed_for >= self._patience and not _stored(view, host):
-            why = "the store does not have its newest snapshot"
-            actions.append(Action(self.name, SAVE, why=why, subject=host.name, housekeeping=True))
-        elif _outdated(view):
+        backup = next_backup(view)
+        if backup is not None and (view.observed_for >= self._patience or unsaved_keys(view)):
+            actions.append(Action(self.name, SAVE, why=backup.why, subject=backup.host, housekeeping=True))
+        elif outdated_backups(view):
             actions.append(Action(self.name, DELETE, why="there are newer ones", housekeeping=True))
         return PhasePlan(tuple(actions))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Store or delete."""
         if action.type is DELETE:
-            await context.executor.delete_backups([backup.name for backup in _outdated(view)])
+            await context.executor.delete_backups([backup.name for backup in outdated_backups(view)])
             return
-        host = view.hosts[action.subject]
-        assert host.facts is not None and view.pki is not None
-        await context.executor.save_backup(host.name, host.facts.snapshots[0], _records(view))
+        backup, keys = next_backup(view), keys_digest(view.pki)
+        assert backup is not None
+        await context.executor.save_backup(backup.host, backup.snapshot, _records(view, backup))
+        await context.executor.update_state(lambda state: replace(state, backed_up_keys=keys))
 
 
 def backups_finished(view: ClusterView) -> bool:
@@ -67,38 +72,22 @@ def backups_finished(view: ClusterView) -> bool:
     return view.spec.etcd.backup is None or (view.backups is not None and all(action.key in view.failures for action in left))
 
 
-def _source(view: ClusterView) -> HostView | None:
-    """The control-plane host whose snapshots are stored: the first one that takes them without a failure, else the first that has any.
-
-    None while it is about to take another one.
-    """
-    hosts = [h for h in view.joined_control_plane if h.facts is not None and h.facts.snapshots and not h.leaving]
-    working = [h for h in hosts if healthy(h) and action_key(ETCD_SNAPSHOTS, h.name, TAKE) not in view.failures]
-    if working:
-        return working[0] if not why_due(view, working[0]) else None
-    return hosts[0] if hosts else None
+def saving_keys(view: ClusterView) -> bool:
+    """True while a backup of new keys is under way and has not failed. A command waits for it: nothing runs after it."""
+    if not unsaved_keys(view) or view.spec.paused or view.problems or view.state.restore.running:
+        return False
+    due = (host.name for host in view.joined_control_plane if after_new_keys(view, host))
+    return not backups_finished(view) or any(action_key(ETCD_SNAPSHOTS, name, TAKE) not in view.failures for name in due)
 
 
-def _stored(view: ClusterView, host: HostView) -> bool:
-    """True if the store has the newest snapshot of this host."""
-    assert host.facts is not None and view.backups is not None
-    return object_name(host.facts.snapshots[0]) in {backup.name for backup in view.backups.found}
-
-
-def _outdated(view: ClusterView) -> tuple[Backup, ...]:
-    """Backups to delete. Ages count from the newest one, which always stays: a wrong clock, or backups that have stopped, delete nothing."""
-    settings, backups = view.spec.etcd.backup, view.backups
-    if settings is None or backups is None or not backups.found:
-        return ()
-    oldest = backups.found[0].stored - duration(settings.max_age).total_seconds() if settings.max_age else float("-inf")
-    return tuple(b for number, b in enumerate(backups.found) if number >= settings.keep or b.stored < oldest)
-
-
-def _records(view: ClusterView) -> Records:
+def _records(view: ClusterView, backup: NextBackup) -> Records:
+    """The SealCluster in a backup fits its snapshot. The state record has the spec that was wanted."""
     assert view.pki is not None
     annotations = {
         key: value for key, value in view.annotations.items() if not key.startswith(("sealcluster.io/", "kubectl.kubernetes.io/"))
     }
     metadata = {"name": view.name, "labels": dict(view.labels), "annotations": annotations}
-    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": view.spec.dump()}
-    return Records(cluster, view.state, view.pki, view.kubeconfig or "")
+    spec = spec_of_snapshot(view, backup.snapshot.version)
+    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": spec}
+    state = replace(view.state, backed_up_keys=keys_digest(view.pki))
+    return Records(cluster, state, view.pki, view.kubeconfig or "", backup.series)

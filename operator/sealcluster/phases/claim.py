@@ -16,6 +16,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.environment import host_env
 from sealcluster.rules.firewall import before_new_hosts
+from sealcluster.rules.node_addresses import changed_addresses
 from sealcluster.rules.preflight import excluded, preflight
 
 CLAIM = ActionType("claim", "claim")
@@ -46,7 +47,7 @@ class Claim(Phase):
             elif host.name not in out:
                 waiting_for = firewalls if view.images_for(host) else "the cluster images"
                 actions.append(Action(self.name, CLAIM, host.name, "it belongs to no cluster", waiting_for))
-        return PhasePlan(tuple(actions), done=done, total=len(view.desired))
+        return PhasePlan(tuple(actions), tuple(changed_addresses(view, self.name)), done=done, total=len(view.desired))
 
     @staticmethod
     def _claimed(view: ClusterView, host: HostView) -> bool:

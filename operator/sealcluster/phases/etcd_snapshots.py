@@ -15,11 +15,13 @@ from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.etcd_snapshots import (
     DAY,
+    KEYS_JOB,
     REQUESTED_JOB,
     SCHEDULED_JOB,
     SNAPSHOT_JOBS,
     TAKE,
     UPDATE_JOB,
+    after_new_keys,
     before_update,
     healthy,
     open_request,
@@ -95,7 +97,11 @@ def _job(view: ClusterView, host: HostView) -> Job:
     assert host.facts is not None
     requested, update = open_request(view, host), before_update(view, host)
     newest = host.facts.snapshots[0].number if host.facts.snapshots else 0
-    op = TakeSnapshot(_version(view), view.spec.etcd.snapshots.keep, _spared(view, host))
+    # Newer records may keep more of them.
+    keep = max(view.spec.etcd.snapshots.keep, len(host.facts.snapshots) if view.hold is not None else 0)
+    op = TakeSnapshot(_version(view), keep, _spared(view, host))
     if requested:
         return Job(REQUESTED_JOB, requested, op, TIMEOUT)
+    if keys := after_new_keys(view, host):
+        return Job(KEYS_JOB, keys, op, TIMEOUT)
     return Job(UPDATE_JOB, update, op, TIMEOUT) if update else Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)

@@ -14,7 +14,7 @@ from sealcluster.core.authorities import in_use, replaced
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
-from sealcluster.pki.authority import Authority, discovery_hash
+from sealcluster.pki.authority import Authority, discovery_hash, is_successor
 from sealcluster.pki.bundle import ClusterPKI, add_successors, create_pki, load_pki
 from sealcluster.pki.encryption import new_encryption, new_key
 from sealcluster.pki.inspection import is_signed_by, problems, read_certificate
@@ -47,6 +47,10 @@ class Certificates:
         """The PKI with a new CA beside each one. From then on, the new ones sign."""
         validity = timedelta(seconds=policy.ca_validity_seconds)
         return await asyncio.to_thread(add_successors, pki, _time(self._clock()), validity)
+
+    def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
+        """True if the CA with this certificate has signed the link of this CA."""
+        return is_successor(pair, certificate)
 
     def encryption_key(self) -> str:
         """A random key for the encryption of Secrets."""

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from functools import cached_property
 
 from cryptography import x509
+from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
@@ -103,6 +104,19 @@ def load_authority(name: str, pair: Pair) -> Authority:
         raise TerminalError(f"reading {what}: tls.key is not the key of tls.crt", reason="PKIInvalid")
     link = own[1].public_bytes(Encoding.PEM).decode() if len(own) > 1 else ""
     return Authority(name, own[0], private, link)
+
+
+def is_successor(pair: Pair, certificate: str) -> bool:
+    """True if the CA with this certificate (PEM) has signed the link in the pair. False if either is unreadable."""
+    texts = certificates(pair)
+    if len(texts) < 2:
+        return False
+    try:
+        link, former = (x509.load_pem_x509_certificate(text.encode()) for text in (texts[-1], certificate))
+        link.verify_directly_issued_by(former)
+    except (ValueError, TypeError, InvalidSignature):
+        return False
+    return True
 
 
 def discovery_hash(certificate: str) -> str:

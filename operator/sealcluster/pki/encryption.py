@@ -76,6 +76,36 @@ def key_names(text: str) -> tuple[str, ...]:
     return tuple(str(key["name"]) for key in _keys_in_use(_documents(text)[0]))
 
 
+def key_in_use(text: str) -> tuple[str, ...]:
+    """Return the key that encrypts Secrets, in base64; none if API servers encrypt them in another way, or not at all."""
+    return tuple(str(key["secret"]) for key in _keys_in_use(_documents(text)[0])[:1])
+
+
+def with_keys_of(text: str, other: str) -> str:
+    """Return the configuration with those keys of the other one that it lacks, for reading only.
+
+    Their names stay, because encrypted data names its key. API servers try all keys of that name.
+    """
+    documents, known = _documents(text), set(encryption_keys(text))
+    if known >= set(encryption_keys(other)):
+        return text
+    for provider, settings in _providers(_documents(other)[0]):
+        if missing := [key for key in (settings or {}).get("keys", ()) if str(key["secret"]) not in known]:
+            known |= {str(key["secret"]) for key in missing}
+            for resource in documents[0]["resources"]:
+                _add_keys(resource["providers"], provider, missing)
+    return dump(documents)
+
+
+def _add_keys(providers: list[Any], provider: str, keys: list[Any]) -> None:
+    copies = [dict(key) for key in keys]
+    entry = next((entry for entry in providers if provider in entry), None)
+    if entry is None:
+        providers.append({provider: {"keys": copies}})
+    else:
+        entry[provider]["keys"] += copies
+
+
 def with_key(text: str, name: str, key: str) -> str:
     """Return the configuration with one more key. API servers can read with it, and do not use it to encrypt yet."""
     documents = _documents(text)
@@ -105,7 +135,7 @@ def _keys_in_use(document: Any) -> list[Any]:
 
 def _keys(document: Any) -> Iterator[Any]:
     for _, settings in _providers(document):
-        yield from settings.get("keys", ())
+        yield from (settings or {}).get("keys", ())
 
 
 def _providers(document: Any) -> Iterator[tuple[str, Any]]:

@@ -9,6 +9,7 @@ from functools import lru_cache
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION
 from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, replaced, rotating
 from sealcluster.core.digest import digest
+from sealcluster.core.key_files import successor_files
 from sealcluster.core.ops import File
 from sealcluster.core.ports import PKI
 from sealcluster.core.renewal import is_due
@@ -32,9 +33,10 @@ PKI_DIRECTORY = "/etc/kubernetes/pki"
 
 
 def authority_files(pki: PKI) -> tuple[File, ...]:
-    """The CAs in use and the service-account keys, where kubeadm expects them on a control-plane host."""
+    """The CAs in use and the service-account keys, where kubeadm expects them on a control-plane host, and the CAs' successors."""
     pairs = (("ca", in_use(pki.ca)), ("etcd/ca", in_use(pki.etcd)), ("front-proxy-ca", in_use(pki.proxy)))
     files = [f for name, (crt, key) in pairs for f in (_file(f"{name}.crt", crt, 0o644), _file(f"{name}.key", key))]
+    files += [File(path, text.encode(), 0o600) for path, text in successor_files(pki).items()]
     public, private = pki.sa
     return (*files, _file("sa.pub", public, 0o644), _file("sa.key", private))
 

@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.digest import digest
-from sealcluster.core.plan import ActionType
+from sealcluster.core.plan import ActionType, action_key
 from sealcluster.core.updates import RETURNED
 from sealcluster.core.view import INITIALIZED, JOINED, MAX_SKEW, ClusterView, HostView
+from sealcluster.rules.generations import keys_digest
+from sealcluster.rules.names import ETCD_SNAPSHOTS
 
 TAKE = ActionType("take", "take a snapshot of etcd")
 
 SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB = "etcd-snapshot", "etcd-snapshot-request", "etcd-snapshot-update"
 """Journal steps. The digests of the last two tell which request was served, and before which update of the host the snapshot was taken."""
-SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB})
+KEYS_JOB = "etcd-snapshot-keys"
+"""Journal step of the snapshot for the backup that follows a change of the keys. Its digest is that of the keys."""
+SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB, KEYS_JOB})
 QUIET = 240.0
 """Seconds after an operator has started in which it takes no scheduled snapshot. A short command never takes one."""
 FIRST = 3600.0
@@ -35,6 +39,8 @@ def why_due(view: ClusterView, host: HostView) -> str:
         return "it was requested"
     if before_update(view, host):
         return "the host is about to be updated"
+    if after_new_keys(view, host):
+        return "a backup must follow the change of the keys"
     interval = duration(view.spec.etcd.snapshots.interval).total_seconds()
     if view.observed_for < min(interval, QUIET):
         return ""
@@ -58,9 +64,28 @@ def open_request(view: ClusterView, host: HostView) -> str:
     return digest(request) if request and not host.done(REQUESTED_JOB, digest(request)) else ""
 
 
+def unsaved_keys(view: ClusterView) -> str:
+    """Digest of the cluster's keys if they have changed since the last backup; else empty."""
+    if view.spec.etcd.backup is None or view.hold is not None or not view.state.backed_up_keys:
+        return ""
+    keys = keys_digest(view.pki)
+    return "" if keys == view.state.backed_up_keys else keys
+
+
+def after_new_keys(view: ClusterView, host: HostView) -> str:
+    """`unsaved_keys` if this host takes the snapshot for their backup. One is enough; the others keep older ones."""
+    keys = unsaved_keys(view)
+    hosts = [h for h in view.joined_control_plane if not h.leaving] if keys else []
+    able = [h for h in hosts if healthy(h) and not h.maintenance]
+    able.sort(key=lambda h: action_key(ETCD_SNAPSHOTS, h.name, TAKE) in view.failures)
+    failed = action_key(ETCD_SNAPSHOTS, host.name, TAKE) in view.failures  # it stays due, or its failure is forgotten
+    turn = bool(able) and (able[0].name == host.name or failed)
+    return keys if turn and not any(h.done(KEYS_JOB, keys) for h in hosts) else ""
+
+
 def before_update(view: ClusterView, host: HostView) -> str:
     """Digest of the update that a control-plane host waits for and has no new snapshot for yet; empty: none."""
-    if not host.is_control_plane or host.name not in view.updates.outdated or host.facts is None:
+    if not host.is_control_plane or host.name not in view.updates.outdated or host.facts is None or view.hold is not None:
         return ""
     update, entry = digest("before", view.updates.revision(host).digest), host.facts.journal.get(UPDATE_JOB)
     if not host.done(UPDATE_JOB, update) or entry is None or not host.facts.after(UPDATE_JOB, RETURNED):

@@ -34,6 +34,7 @@ from sealcluster.core.plan import Action, Problem
 from sealcluster.core.view import BackupView, HostView
 from sealcluster.phases import Phase
 from sealcluster.phases.rollout import Rollout
+from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.clusterfile import clusterfile
 from sealcluster.rules.rollout_gate import plan_digest
@@ -74,10 +75,12 @@ def make_status(
         plan=_plan(report),
         rollout=_rollout(report),
         timeline=advance(before.timeline, report.running.values(), len(view.hosts), now),
+        take_over=(view.hold.take_over or None) if view.hold is not None else None,
         last_failure=_last_failure(report, before.last_failure, keep=keep_failure),
         certificates=_certificates(report),
         snapshots=_snapshots(report),
         backups=_backups(report.view.backups),
+        backup_signing_key=public_key(view.pki) if view.pki is not None and view.spec.etcd.backup is not None else None,
         clusterfile=_clusterfile(report) or before.clusterfile,
         last_handled_retry_at=_retry(view.annotations.get(RETRY_ANNOTATION)),
     )

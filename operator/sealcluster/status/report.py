@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
@@ -90,9 +91,9 @@ class Report:
 
     @property
     def endpoint(self) -> str | None:
-        """URL of the new cluster's API: at the control plane's own address, else on a host that answers, else on one that joined."""
-        joined = (h.address for h in self.view.joined_control_plane)
-        return self.verified_endpoint or self._url(own_address(self.view) or next(joined, ""))
+        """URL at which an API server of the cluster answers, else the published one: one has answered there."""
+        published = re.search(r"server: (https://\S+)", self.view.kubeconfig or "")
+        return self.verified_endpoint or (published[1] if published else None)
 
     @property
     def verified_endpoint(self) -> str | None:
@@ -156,6 +157,7 @@ def as_reason(text: str) -> Reason:
 def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Problem, ...]:
     """Every problem once: unreachable hosts, problems that phases found, and failed actions."""
     found = [h.error for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.maintenance or h.booting))]
+    found += [view.hold.problem] if view.hold is not None and view.hold.problem is not None else []
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]
     found += [f.problem for f in view.failures.values()]
@@ -184,6 +186,8 @@ def _working(
     waiting_for: str,
     standstill: bool,
 ) -> Cause | None:
+    if view.hold is not None and view.hold.problem is not None:
+        return None  # no retry helps, and a machine that was released and switched off must not hide it
     made = view.kubeconfig is not None and all(_succeeded(view, i.name) for i in view.any_images if i.type == "application")
     fresh = Reason.DELETING if view.deleting else (Reason.UPDATING if made else Reason.PROVISIONING)
     stuck = {p.host for p in problems if p.terminal}

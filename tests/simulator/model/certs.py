@@ -53,6 +53,10 @@ class ModelCerts:
 
         return replace(pki, ca=beside("ca", pki.ca), etcd=beside("etcd", pki.etcd), proxy=beside("proxy", pki.proxy))
 
+    def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
+        """True if the CA with this certificate has signed the link of this CA."""
+        return certificate_texts.read(certificates(pair)[-1]).get("former") == certificate_texts.identity(certificate)
+
     def encryption_key(self) -> str:
         """A random key for the encryption of Secrets."""
         return base64.b64encode(self._random.randbytes(32)).decode()

@@ -6,6 +6,7 @@ import asyncio
 import hashlib
 
 from sealcluster.core.facts import Owner
+from sealcluster.core.key_files import ENCRYPTION_FILE
 from sealcluster.core.ops import (
     Claim,
     CleanHost,
@@ -87,6 +88,9 @@ async def put_files(run: Execution, op: PutFiles) -> None:
     """Write managed files and record their digests. Delete removed ones."""
     await run.spend(1.0)
     for file in op.files:
+        former = run.machine.files.read(file.path)
+        if file.path == ENCRYPTION_FILE and former and former != file.content:
+            run.machine.files.write(f"{file.path}.replaced-{hashlib.sha256(former).hexdigest()[:12]}", former, 0o600)
         run.machine.files.write(file.path, file.content, file.mode)
         run.machine.managed[file.path] = hashlib.sha256(file.content).hexdigest()
     for path in op.remove:

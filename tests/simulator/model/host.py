@@ -14,6 +14,7 @@ from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
+from sealcluster.host.output import managed_by_another
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
@@ -152,6 +153,7 @@ class ModelHost:
                 host=self.target.name,
                 step=job.step,
             )
+        self._show(machine, fence)
         machine.fence = fence.number
         key = (job.step, job.digest, attempt)
         known = machine.jobs.runs.get(key)
@@ -171,6 +173,27 @@ class ModelHost:
         machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.world.now() + machine.skew), flushed=flushed)
         run.task = self.world.spawn(self._carry_out(machine, job, run), f"{machine.name}/{job.step}#{attempt}")
         return run
+
+    async def announce(self, fence: Fence) -> None:
+        """Show the machine a generation of the records."""
+        machine = await self._connect("connect")
+        self._check_owner(machine, fence.cluster_id, "showing a generation")
+        self._show(machine, fence)
+
+    def _show(self, machine: Machine, fence: Fence) -> None:
+        seen, new = machine.generation, fence.generation
+        if new is None:
+            return
+        if seen is None or seen.number < new.number:
+            machine.generation = seen if machine.files.full else new
+        elif seen.manager != new.manager:
+            raise managed_by_another("starting a job", self.target.name, seen.manager)
+
+    async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
+        """Texts of the files that exist."""
+        machine = await self._connect("connect")
+        self._check_owner(machine, cluster_id, "reading files")
+        return {path: machine.files.text(path) for path in paths if machine.files.exists(path)}
 
     def _check_owner(self, machine: Machine, cluster_id: str, doing: str, step: str | None = None) -> None:
         if machine.owner is None:

@@ -22,6 +22,7 @@ from simulator.model.machine import (
     KUBELET_AUTHORITY,
     KUBELET_CERTIFICATE,
     KUBELET_CONF,
+    KUBELET_FLAGS,
     MANIFESTS,
     PKI,
     Machine,
@@ -107,6 +108,7 @@ def _add_node(kube: ModelKube, node: configs.NodeConfig, machine: Machine, taint
     certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **life)
     machine.files.write(KUBELET_CERTIFICATE, certificate.encode(), 0o600)
     machine.files.write(KUBELET_AUTHORITY, kube.ca.encode())
+    machine.files.write(KUBELET_FLAGS, f"--node-ip={node.address}".encode())
     if kube.serving_bootstrap:
         kube.request_serving_certificate(node.name, former or added.addresses)  # kubelet reads them from its Node
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from sealcluster.core.facts import Disk, JournalEntry, ManagedFile, Owner, Snapshot, StaticPod
 from sealcluster.core.ops import OpenFirewall
+from sealcluster.core.generation import Generation
 from sealcluster.core.ports import Credentials
 from simulator.model import etc_hosts
 from simulator.model.files import FileSystem
@@ -19,6 +20,7 @@ from simulator.model.units import Units
 
 MANIFESTS = "/etc/kubernetes/manifests"
 PKI = "/etc/kubernetes/pki"
+KUBELET_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 KUBELET_CONF = "/etc/kubernetes/kubelet.conf"
 KUBELET_CERTIFICATE, KUBELET_AUTHORITY = "/var/lib/kubelet/pki/kubelet-client-current.pem", "/var/lib/kubelet/authority"
 """The kubelet's client certificate, and the CA that it trusts."""
@@ -139,6 +141,7 @@ class Machine:
     """What the tag of each named when it was last pulled."""
     owner: Owner | None = None
     fence: int = 0
+    generation: Generation | None = None
     journal: dict[str, JournalEntry] = field(default_factory=dict)
     unflushed: list[tuple[JournalEntry, dict[str, JournalEntry]]] = field(default_factory=list)
     """Entries of repeatable steps since the last flush, each with the journal before it."""
@@ -276,7 +279,7 @@ class Machine:
         """Remove journal, fencing number, owner and snapshots."""
         self.journal.clear()
         self.unflushed.clear()
-        self.owner, self.fence = None, 0
+        self.owner, self.fence, self.generation = None, 0, None
         self.snapshots, self.aside = (), {}
         self.offers = self.firewall_rules = None
         self.era += 1

@@ -10,7 +10,7 @@ from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
-from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
+from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, KUBELET_FLAGS, MANIFESTS, REBOOT_REQUIRED, Machine
 from simulator.model.world import ModelWorld
 
 PROBE = 2.0
@@ -77,6 +77,8 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         leftovers=machine.leftovers() if query.preflight else (),
         owner=machine.owner,
         fence=machine.fence,
+        generation=machine.generation,
+        node_address=machine.files.text(KUBELET_FLAGS).removeprefix("--node-ip="),
         journal=dict(machine.journal),
         jobs=machine.jobs.facts(),
         parts=frozenset(machine.store) if machine.verified_boot == machine.boots else frozenset(),

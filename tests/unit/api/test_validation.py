@@ -157,3 +157,21 @@ def test_the_normalisation_of_an_api_server_does_not_change_a_document() -> None
 
 def test_the_recorded_values_do_not_reveal_documents() -> None:
     assert "canary" not in str(made_from(spec({"kubeadm": {"cluster": {"a": "canary"}}})))
+
+
+@pytest.mark.parametrize("flags", [{"bind-address": "10.0.0.1"}, [{"name": "bind-address", "value": "10.0.0.1"}]], ids=["map", "list"])
+def test_api_servers_with_a_bind_address_cannot_serve_the_address_of_the_control_plane(flags):
+    kubeadm = {"cluster": {"apiServer": {"extraArgs": flags}}}
+    assert validate(spec({"kubeadm": kubeadm})) == []
+    (error,) = validate(spec({"kubeadm": kubeadm, "endpoint": {"address": "10.0.0.100"}}))
+    assert "do not answer at spec.endpoint.address" in str(error)
+
+
+def test_flags_that_move_the_api_server_or_its_data_are_fixed():
+    def with_flags(**flags):
+        return spec({"kubeadm": {"cluster": {"apiServer": {"extraArgs": {k.replace("_", "-"): v for k, v in flags.items()}}}}})
+
+    made = made_from(with_flags(v="2"))
+    assert validate_change(made, with_flags(v="4")) == []
+    for changed in (with_flags(etcd_prefix="/other"), with_flags(advertise_address="10.0.9.1"), with_flags(secure_port="443")):
+        assert [error.field for error in validate_change(made, changed)] == ["spec.kubeadm.cluster.apiServer.extraArgs"]

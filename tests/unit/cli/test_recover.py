@@ -179,3 +179,49 @@ def test_keys_that_are_newer_than_the_backup_stay_on_the_hosts(cli, tmp_path, ch
     assert done.code == 0, done.err
     assert machine.files.text(path) == key
     assert not json.loads((cli.state / "default/state.json").read_text())["from_backup"]
+
+
+def test_take_over_imports_the_keys_of_the_hosts(cli, tmp_path):
+    machine = cli.machines("a")["a"]
+    assert cli.run().code == 0
+    old = write_backup(tmp_path / "default.age", records_of(cli))
+    needless = cli("take-over", "--yes")
+    assert (needless.code, "no host that answers has newer keys" in needless.err) == (2, True)
+    assert cli("rotate-encryption-key").code == 0
+    keys = machine.files.text(ENCRYPTION)
+    shutil.rmtree(cli.state)
+    assert recover(cli, old, "--yes").code == 0
+    refused = cli("retry", "default", "--password-file", str(cli.password))
+    assert (refused.code, "sealcluster take-over default" in refused.err) == (3, True)
+    asked = cli("take-over")
+    assert (asked.code, "other keys that encrypt Secrets" in asked.err, "pass --yes" in asked.err) == (2, True, True)
+    done = cli("take-over", "--yes")
+    assert done.code == 0, done.err
+    assert (cli.state / "default/pki/encryption.yaml").read_text() == machine.files.text(ENCRYPTION) == keys
+
+
+def test_a_copy_of_the_state_directory_deletes_nothing_until_it_takes_the_cluster_over(cli, tmp_path):
+    machine = cli.machines("a")["a"]
+    assert cli.run().code == 0
+    shutil.copytree(cli.state, tmp_path / "copy")
+    assert cli(*PIVOT).code == 0
+    operate(cli, is_ready)
+    shutil.rmtree(cli.state)
+    shutil.copytree(tmp_path / "copy", cli.state)
+    refused = cli("delete", "default", "--reset", "--yes")
+    assert (refused.code, "another manager (pivot-to-clusters/default" in refused.err) == (3, True), refused.err
+    assert machine.owner is not None
+    assert (cli("take-over", "--yes").code, machine.owner) == (0, None)
+
+
+def test_with_the_public_key_only_signed_backups_are_recovered(cli, backup, tmp_path):
+    (tmp_path / "signer").write_text(cli("snapshots", "--signing-key").out)
+    unsigned = write_backup(tmp_path / "unsigned.age", records_of(cli), signed=False)
+    shutil.rmtree(cli.state)
+    refused = recover(cli, unsigned, "--yes", "--signed-by", str(tmp_path / "signer"))
+    assert (refused.code, "it is not signed" in refused.err, (cli.state / "default").exists()) == (2, True, False)
+    warned = recover(cli, unsigned, "--yes")
+    assert (warned.code, "origin of this backup is not verified" in warned.err) == (0, True)
+    shutil.rmtree(cli.state)
+    verified = recover(cli, backup, "--yes", "--signed-by", str(tmp_path / "signer"))
+    assert (verified.code, "not verified" in verified.err) == (0, False)

@@ -94,8 +94,9 @@ def test_a_failed_join_of_a_control_plane_host_says_nothing_about_workers():
 
 def test_an_address_of_the_spec_is_verified_only_while_an_api_server_answers():
     """A user can write the address of another cluster into the spec. Argo CD must never get that one."""
-    answering = running_view(2)
+    answering = running_view(2, kubeconfig="server: https://10.0.0.1:6443\n")
     silent = replace(answering, cluster=replace(answering.cluster, ready_control_plane=frozenset()))
     found = [make_report(seen, BY_NAME, {}, {}, {}) for seen in (answering, silent)]
     assert [r.endpoint for r in found] == ["https://10.0.0.1:6443"] * 2
     assert [r.verified_endpoint for r in found] == ["https://10.0.0.1:6443", None]
+    assert make_report(replace(silent, kubeconfig=None), BY_NAME, {}, {}, {}).endpoint is None

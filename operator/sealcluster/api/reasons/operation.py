@@ -47,8 +47,8 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.PKI_INVALID: for_cluster(
         C.CERTIFICATES_VALID,
         TERMINAL,
-        "A certificate authority, key or certificate request is unreadable, or they do not match, or a backup is older than the keys on the hosts.",
-        "Restore the Secret that the message names from a backup, or from /etc/kubernetes/pki on a control-plane host.",
+        "A certificate authority, key or certificate request is unreadable, or they do not match, or the hosts have keys that the records lack.",
+        "Restore the Secret that the message names from a backup. `sealcluster take-over` imports keys that only the hosts have.",
     ),
     Reason.PKI_EXPIRED: for_cluster(
         C.CERTIFICATES_VALID,
@@ -74,6 +74,13 @@ OPERATION: Mapping[Reason, Entry] = {
         "The cluster's state record was changed by somebody else at the same time, or a Secret that SealCluster needs to create "
         "exists already.",
         "Nothing, if it happens once. Otherwise remove or rename the Secret that the message names, or look for a second operator.",
+    ),
+    Reason.RECORDS_OUTDATED: for_cluster(
+        C.READY,
+        TERMINAL,
+        "The hosts have seen newer settings or hosts than the records hold, or another manager. SealCluster only takes snapshots of etcd.",
+        "If another manager is the right one, delete this SealCluster with deletionPolicy Retain. Otherwise apply the newest manifest, "
+        "then run `sealcluster take-over`.",
     ),
     Reason.FENCED: for_cluster(
         C.READY,

@@ -18,6 +18,8 @@ SETTINGS = ("spec.kubeadm.cluster", "spec.kubeadm.kubelet", "spec.kubeadm.kubePr
 """Fields that the cluster keeps in its own configuration. A change is rolled out to every host, so `made_from` records their values too."""
 _CERTIFICATE_NAMES = (("etcd", "local", "serverCertSANs"), ("etcd", "local", "peerCertSANs"))
 """Fields of etcd's settings that may change: only certificates contain their values, and those are issued again."""
+_FIXED_FLAGS = ("advertise-address", "secure-port", "etcd-prefix")
+"""Flags of the API server that would move it, or its data, away from where the joined hosts expect them."""
 
 
 class _Field(NamedTuple):
@@ -101,6 +103,12 @@ def _documents(spec: SealClusterSpec) -> Iterator[_Field]:
         "spec.kubeadm.cluster.etcd",
         _digest(_without_certificate_names(spec.kubeadm.cluster).get("etcd") or {}),
         "restore the previous settings",
+    )
+    flags = spec.kubeadm.api_server_flags
+    yield _Field(
+        "spec.kubeadm.cluster.apiServer.extraArgs",
+        _digest({name: flags[name] for name in _FIXED_FLAGS if name in flags}),
+        f"restore the previous values of {', '.join(_FIXED_FLAGS)}; other flags may change",
     )
 
 

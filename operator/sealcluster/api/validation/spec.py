@@ -63,6 +63,12 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
             yield FieldError(
                 "spec.endpoint.address", f"lies inside spec.network.{name}: choose an unused address in the hosts' own network"
             )
+    bound = spec.kubeadm.api_server_flags.get("bind-address", "")
+    if endpoint.address and bound not in ("", "0.0.0.0", "::"):  # nosec B104 - compared only
+        yield FieldError(
+            "spec.kubeadm.cluster.apiServer.extraArgs",
+            f"with bind-address {bound}, API servers do not answer at spec.endpoint.address: remove one of the two",
+        )
     default = type(endpoint)().vip
     if endpoint.load_balancer is LoadBalancer.EXTERNAL and endpoint.vip == default:
         yield FieldError("spec.endpoint.vip", "must be the address of your load balancer if spec.endpoint.loadBalancer is External")

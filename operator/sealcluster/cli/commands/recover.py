@@ -29,6 +29,15 @@ def recover(
         ),
     ],
     identity: Annotated[Path, typer.Option("--identity", metavar="FILE", dir_okay=False, help="File with your private key of age.")],
+    signed_by: Annotated[
+        Path | None,
+        typer.Option(
+            "--signed-by",
+            metavar="FILE",
+            dir_okay=False,
+            help="File with the cluster's public key (`sealcluster snapshots --signing-key`). Other backups are refused.",
+        ),
+    ] = None,
     rebuild: Annotated[
         bool,
         typer.Option(
@@ -44,6 +53,7 @@ def recover(
     your own, set SSL_CERT_FILE too.
     """
     from sealcluster.backup.archive import open_backup, read_identities  # noqa: PLC0415 - only this command needs age
+    from sealcluster.backup.signatures import read_public_keys, require_signature  # noqa: PLC0415 - as above
     from sealcluster.cli import recovery  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     context = make_context(ctx, common)
@@ -54,11 +64,19 @@ def recover(
             remedy="leave out the options of the management cluster; once the cluster runs, hand it over with `sealcluster pivot`",
         )
     identities = read_identities(identity)
-    with recovery.local_file(context, backup) as path, recovery.snapshot_file(context, rebuild=rebuild) as database:
+    signers = read_public_keys(signed_by) if signed_by is not None else []
+    with recovery.local_file(context, backup) as (path, url), recovery.snapshot_file(context, rebuild=rebuild) as database:
         with context.spinner("decrypting and verifying the backup"):
             found = open_backup(path, identities, database)
+        if signers:
+            require_signature(found, signers, url or backup, stored_as=url.rpartition("/")[2])
+        else:
+            print_message(
+                "warning: the origin of this backup is not verified: whoever can write to its place could have made it",
+                "pass the cluster's public key with --signed-by FILE",
+            )
         # Not validated: its cluster runs, and this release may refuse what an earlier one accepted.
-        cluster, manifest = usable(parse(found.records.cluster)), found.manifest
+        cluster, manifest = usable(parse(recovery.manifest_of(found.records, rebuild=rebuild))), found.manifest
         taken, hosts = timestamp(moment(manifest.time)), len(cluster.spec.hosts)
         print_message(
             f"a backup of {manifest.cluster} from {taken}: cluster ID {manifest.cluster_id}, {hosts} host{'s' if hosts != 1 else ''}, "
@@ -67,7 +85,10 @@ def recover(
         if database is not None:
             effect = f"everything that was written to its API since {taken} is lost"
         else:
-            effect = f"changes of its spec and hosts since {taken} are missing in the records, and must be applied again; nothing changes on the hosts"
+            effect = (
+                f"changes of its spec and hosts since {taken} are missing in the records; "
+                "if there are any, nothing changes on the hosts until you take the cluster over"
+            )
         confirm("recover", manifest.cluster, effect, yes=yes)
         if management.given:
             recovery.to_management_cluster(context, management, cluster, found.records)

@@ -18,9 +18,11 @@ from sealcluster.cli.output.columns import table
 from sealcluster.cli.session import annotated, desired_of, holder_identity
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
+from sealcluster.core.errors import TerminalError
 from sealcluster.engine import Engine, Report
 from sealcluster.phases.backups import StoreBackups, backups_finished
 from sealcluster.phases.etcd_snapshots import EtcdSnapshots, request_served
+from sealcluster.pki.backup_signature import public_key
 from sealcluster.status.builder import status_of
 from sealcluster.status.conditions import moment, timestamp
 
@@ -32,6 +34,9 @@ def snapshots(
     common: CommonOptions,
     cluster: ClusterArgument = None,
     take: Annotated[bool, typer.Option("--take", help="First take a new snapshot on each control-plane host.")] = False,
+    signing_key: Annotated[
+        bool, typer.Option("--signing-key", help="Only print the public key that verifies the backups, for `recover --signed-by`.")
+    ] = False,
 ) -> None:
     """List the snapshots of etcd on the control-plane hosts and the backups in the S3 store, the newest first.
 
@@ -40,6 +45,13 @@ def snapshots(
     With --take and a management cluster, asks the operator to take new ones, and does not wait for them.
     """
     context = make_context(ctx, common)
+    if signing_key:
+        if take:
+            raise TerminalError(
+                "reading --signing-key: it cannot be combined with --take", reason="InvalidSpec", remedy="run one after the other"
+            )
+        show([_signing_key(context, management, cluster)])
+        return
     if managed_cluster.is_selected(context, management, cluster):
         if take:
             where = managed_cluster.annotate(
@@ -61,6 +73,20 @@ def snapshots(
         print_message(message, remedy)
     if problems:
         raise typer.Exit(errors.BLOCKED)
+
+
+def _signing_key(context: Context, management: ManagementOptions, cluster: str | None) -> str:
+    if managed_cluster.is_selected(context, management, cluster):
+        where, status = managed_cluster.read_status(context, management, cluster)
+        key = status.backup_signing_key
+    else:
+        records = context.records(cluster)
+        where, pki = records.require_applied().name, context.environment.run(records.management.load_pki())
+        key = public_key(pki) if pki is not None else None
+    if not key:
+        remedy = "set spec.etcd.backup, and wait until the cluster is created"
+        raise TerminalError(f"reading the key that verifies the backups of {where}: it has none yet", reason="InvalidSpec", remedy=remedy)
+    return key
 
 
 def _take(context: Context, records: Records, cluster: SealCluster) -> Report:

@@ -16,6 +16,7 @@ from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.generation import new_manager
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece
 
@@ -94,7 +95,11 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
 def _superseded(state: StateRecord, destination: Destination) -> StateRecord:
     """Returns the record with a new fencing number. A command that still uses the old one loses control of the cluster."""
     holder = f"pivot to {destination.namespace}/{destination.name}"
-    return state if state.holder == holder else replace(state, fence=state.fence + 1, holder=holder)
+    if state.holder == holder:
+        return state
+    # A copy of the state directory is another manager from now on. Records that no host has confirmed must not count on.
+    handed = state if state.from_backup else state.with_generation({}, new_manager(holder, state.holder, state.fence))
+    return replace(handed, fence=state.fence + 1, holder=holder)
 
 
 async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) -> Parcel:

@@ -49,10 +49,21 @@ write_next_to_targets() {
 	done <in/files.list
 }
 
+# keep_replaced_key <file>: keeps it under another name if it has keys that old data needs. This host may have the last copy.
+keep_replaced_key() {
+	case $1 in
+	*/pki/encryption.yaml | */pki/sa.key) [ -s "$1" ] || return 0 ;;
+	*) return 0 ;;
+	esac
+	kept=$1.replaced-$(sha256sum <"$1" | cut -c 1-12)
+	[ -e "$kept" ] || ln "$1" "$kept"
+}
+
 move_into_place() {
 	[ -s in/moves ] || return 0
 	tr '\n' '\000' <in/written | xargs -0 sync || return 1
 	while read -r number target; do
+		keep_replaced_key "$target" || return 1
 		mv -f "${target%/*}/.sealcluster.$$.$number" "$target" || return 1
 	done <in/moves
 }

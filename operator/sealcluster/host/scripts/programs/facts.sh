@@ -93,6 +93,8 @@ done 2>/dev/null
 
 show owner "$S/owner"
 show fence "$S/fence"
+show generation "$S/generation"
+show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
 section journal
 if [ -r "$S/journal" ]; then
 	latest_entries

@@ -1,6 +1,6 @@
 # Starts a job or finds it, then waits for its end. Standard input: a tar of the job's files.
-# Uses: base journal
-# Inputs: R N cluster fence step digest attempt flush job seconds wait keep final owned
+# Uses: base journal generation
+# Inputs: R N cluster fence generation step digest attempt flush job seconds wait keep final owned
 d=$S/jobs/$job
 staged=''
 
@@ -43,6 +43,7 @@ check_fence() {
 	[ -e "$S/fence" ] && read -r seen_cluster seen <"$S/fence"
 	[ "$seen_cluster" = "$cluster" ] && number "$seen" || seen=0
 	[ "$seen" -le "$fence" ] || answer fenced "$seen"
+	keep_generation || answer managed "$seen_manager"
 	if [ "$seen" -lt "$fence" ] || [ "$seen_cluster" != "$cluster" ]; then
 		replace "$S/fence" "$cluster $fence" || answer refused "writing $S/fence: $(df -P -k "$S" | tail -n 1)"
 	fi

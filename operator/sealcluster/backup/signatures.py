@@ -1,0 +1,55 @@
+"""Tells whether a backup was made by the cluster whose public key the user has kept."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+
+from sealcluster.backup.archive import Opened
+from sealcluster.core.backup_content import signed_text
+from sealcluster.core.errors import TerminalError
+from sealcluster.pki.backup_signature import parse_public_key, verifies
+
+_SOURCE = "pass a file with the key that `sealcluster snapshots --signing-key` has printed"
+
+
+def read_public_keys(path: Path) -> list[Ed25519PublicKey]:
+    """The keys in a file, one per line. Raises TerminalError if there is none, or if a line is something else."""
+
+    def refused(why: str) -> TerminalError:
+        return TerminalError(f"reading --signed-by {path}: {why}", reason="InvalidSpec", remedy=_SOURCE)
+
+    try:
+        lines = [line.strip() for line in path.read_text(encoding="utf-8-sig").splitlines()]
+    except (OSError, UnicodeDecodeError) as error:
+        raise refused(getattr(error, "strerror", None) or "it is not a text file in UTF-8") from None
+    keys = []
+    for number, line in enumerate(lines, start=1):
+        if line and not line.startswith(("#", "-----")):
+            try:
+                keys.append(parse_public_key(line))
+            except ValueError:  # the line is not quoted: it may be a private key
+                raise refused(f"line {number} is no public key that signs backups") from None
+    if not keys:
+        raise refused("it holds no public key")
+    return keys
+
+
+def require_signature(backup: Opened, keys: Sequence[Ed25519PublicKey], source: str, stored_as: str = "") -> None:
+    """Raise TerminalError unless one of the keys has signed the backup.
+
+    `stored_as` is its name in the store. Names decide which backup is the newest, so an old one must keep its own.
+    """
+    signature = backup.signature
+    if signature is None:
+        why = "it is not signed"
+    elif not any(verifies(key, signature.value, signed_text(backup.manifest, signature.name)) for key in keys):
+        why = "it was not signed with this key, or it was changed afterwards"
+    elif stored_as not in ("", signature.name):
+        why = f"it was signed as {signature.name}, and somebody has renamed it"
+    else:
+        return
+    remedy = "name another backup; leave out --signed-by only if nobody else could write to the place of this one"
+    raise TerminalError(f"verifying the backup {source}: {why}", reason="InvalidSpec", remedy=remedy)
