@@ -1,9 +1,13 @@
-"""etcd loses its quorum and most of its data: the cluster goes back to a snapshot."""
+"""The cluster goes back to a snapshot: after etcd has lost its quorum and most of its data, and after an upgrade."""
+
+import json
 
 import pytest
+import yaml
 
 from labkit.cluster import Cluster
 from labkit.product import wait_for
+from sealab.versions import KUBERNETES, PREVIOUS
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
@@ -37,3 +41,35 @@ def test_a_cluster_that_lost_its_quorum_goes_back_to_a_snapshot(site):
     assert {p["metadata"]["uid"] for p in cluster.pods("app=hello", "default")} == pods, "pods keep running"
     assert "nothing to do" in here.cli("retry", *state).stderr
     cluster.kubectl("create", "configmap", "new")
+
+
+@pytest.mark.timeout(3600)
+def test_a_host_that_joins_after_a_restore_from_before_an_upgrade_gets_the_new_version(site):
+    old, new = ((f"kubernetes:{version}", "lab-cni:v1") for version in (PREVIOUS, KUBERNETES))
+    here = site(2, images=(old[0], *new))
+    state = ("--state", str(here.folder / "state"))
+    here.apply(here.document(["m1"], images=old), timeout=1200)
+    here.apply(here.document(["m1"], images=new), timeout=1200)
+    cluster = Cluster(here.kubeconfig())
+    cluster.kubectl("create", "configmap", "lost")
+    upgraded = kept_by_kubeadm(cluster)
+    assert upgraded[:2] == (KUBERNETES, KUBERNETES)
+
+    snapshots = json.loads(here.cli("snapshots", "-o", "json", *state).stdout)["snapshots"]
+    here.cli("restore", "--snapshot", next(s["name"] for s in snapshots if s["version"] == PREVIOUS), "--yes", *state, timeout=1200)
+    assert "lost" not in {item["metadata"]["name"] for item in cluster.get("configmaps")["items"]}
+    assert kept_by_kubeadm(cluster) == upgraded
+
+    here.apply(here.document(["m1", "m2"], images=new), timeout=1200)
+    assert cluster.ready_nodes() == {"m1", "m2"}
+    for machine in here.lab.machines.values():
+        assert f"kube-apiserver:{KUBERNETES}" in machine.exec("cat /etc/kubernetes/manifests/kube-apiserver.yaml").stdout.decode()
+    assert "nothing to do" in here.cli("retry", *state).stderr
+
+
+def kept_by_kubeadm(cluster):
+    """Versions in kubeadm's configuration, of kube-proxy and of CoreDNS."""
+    stored = cluster.get("-n", "kube-system", "configmap", "kubeadm-config")["data"]["ClusterConfiguration"]
+    addons = (cluster.get("-n", "kube-system", name) for name in ("daemonset/kube-proxy", "deployment/coredns"))
+    tags = (addon["spec"]["template"]["spec"]["containers"][0]["image"].rpartition(":")[2] for addon in addons)
+    return yaml.safe_load(stored)["kubernetesVersion"], *tags

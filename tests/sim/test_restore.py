@@ -36,7 +36,14 @@ def test_a_cluster_without_quorum_is_restored_once():
         assert life.voters() == list(HOSTS)
         assert "written" not in life.kube.nodes["w1"].labels
         steps = Counter(step for done in life.work().values() for step in done)
-        assert steps == {"etcd-restore-stop": 3, "etcd-restore": 1, "etcd-restore-start": 2, "etcd-member": 4}
+        assert steps == {
+            "etcd-restore-prepare": 3,
+            "etcd-restore-stop": 3,
+            "etcd-restore": 1,
+            "etcd-restore-start": 2,
+            "etcd-member": 4,
+            "etcd-restore-refresh": 1,
+        }
         await life.sim.operators[-1].kill()
         life.begin()
         await life.settled()

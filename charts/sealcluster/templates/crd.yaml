@@ -1506,6 +1506,41 @@ spec:
                 type: string
                 description: Public key that verifies the backups. Keep it beside your age identity, for `sealcluster recover
                   --signed-by`.
+              requests:
+                items:
+                  description: A value of an annotation that asks for something once.
+                  properties:
+                    annotation:
+                      description: Name of the annotation.
+                      maxLength: 256
+                      type: string
+                    value:
+                      description: The value. A long one is shortened.
+                      maxLength: 256
+                      type: string
+                    state:
+                      description: Waiting, Running, Done, Refused or Aborted. Only a value that is Waiting may still begin.
+                      enum:
+                      - Waiting
+                      - Running
+                      - Done
+                      - Refused
+                      - Aborted
+                      type: string
+                    message:
+                      maxLength: 256
+                      type: string
+                      description: Why it waits or was refused.
+                  required:
+                  - annotation
+                  - state
+                  - value
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
+                description: The latest restore, rotations and request for snapshots, and values of their annotations that
+                  wait or were refused.
               clusterfile:
                 maxLength: 262144
                 type: string

@@ -21,17 +21,19 @@ RETRY_ANNOTATION = f"{GROUP}/retry"
 handled."""
 
 ACKNOWLEDGE_LOST_ANNOTATION = f"{GROUP}/acknowledge-lost"
-"""`<host>=<machine-id>`: this host is permanently lost and may be released without being cleaned. Separate several with commas."""
+"""`<host>=<machine-id>`: this host is permanently lost and may be released without being cleaned. Separate several with commas. Each releases
+its host once; for a machine that has joined again, append `@` and any text."""
 
 SNAPSHOT_ANNOTATION = f"{GROUP}/snapshot"
 """A new value makes every control-plane host take a snapshot of etcd now."""
 
 RESTORE_ANNOTATION = f"{GROUP}/restore"
 """`<host>/<revision>`: restore etcd from this snapshot. Everything that was written since then is lost. The same value is never carried out
-twice; to restore the same snapshot again, append `@` and any text."""
+twice; to restore the same snapshot again, append `@` and any text. Removing the annotation aborts a restore that has replaced no data yet."""
 
 ROTATE_AUTHORITIES_ANNOTATION = f"{GROUP}/rotate-authorities"
-"""A new value replaces the cluster's certificate authorities. The former ones stay accepted until `retire-authorities` has the same value."""
+"""A new value replaces the cluster's certificate authorities. The former ones stay accepted until `retire-authorities` has the same value.
+A value that ends with `@unless-running` continues a replacement that is under way, instead of beginning another one after it."""
 
 RETIRE_AUTHORITIES_ANNOTATION = f"{GROUP}/retire-authorities"
 """The value of `rotate-authorities` whose former certificate authorities are no longer accepted once every host has new certificates."""

@@ -354,6 +354,32 @@ class BackupStatus(StatusModel):
     """Kubernetes version of the cluster when the snapshot was taken."""
 
 
+class RequestState(StrEnum):
+    """How far a request has come."""
+
+    WAITING = "Waiting"
+    RUNNING = "Running"
+    DONE = "Done"
+    REFUSED = "Refused"
+    ABORTED = "Aborted"
+
+
+class RequestStatus(StatusModel):
+    """A value of an annotation that asks for something once."""
+
+    annotation: Short
+    """Name of the annotation."""
+
+    value: Short
+    """The value. A long one is shortened."""
+
+    state: RequestState
+    """Waiting, Running, Done, Refused or Aborted. Only a value that is Waiting may still begin."""
+
+    message: Short | None = None
+    """Why it waits or was refused."""
+
+
 class SealClusterStatus(StatusModel):
     """Observed state of the cluster."""
 
@@ -420,6 +446,11 @@ class SealClusterStatus(StatusModel):
 
     backup_signing_key: Short | None = None
     """Public key that verifies the backups. Keep it beside your age identity, for `sealcluster recover --signed-by`."""
+
+    requests: Annotated[tuple[RequestStatus, ...], Field(max_length=16, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None = (
+        None
+    )
+    """The latest restore, rotations and request for snapshots, and values of their annotations that wait or were refused."""
 
     clusterfile: Annotated[str, StringConstraints(max_length=MAX_CLUSTERFILE)] | None = None
     """The cluster as a sealos Clusterfile, without secrets. If it has more than 262144 characters, a comment replaces it."""

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import typer
 
-from sealcluster.api import RESTORE_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
+from sealcluster.api import InvalidSealCluster, SealCluster, validate_change
 from sealcluster.api.conditions import ConditionType
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
@@ -56,7 +56,7 @@ def converge_annotated(context: Context, command: str, records: Records, annotat
     with cluster_lock.hold(records.directory, command):
         cluster = records.require_applied()  # another command may have changed it while this one asked the user
         _refuse_deleting(cluster)
-        _check_lost_hosts(context, records, cluster, wait, restoring=RESTORE_ANNOTATION in annotations)
+        _check_lost_hosts(context, records, cluster, wait)
         report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
@@ -108,16 +108,13 @@ def _refuse_deleting(cluster: SealCluster) -> None:
         )
 
 
-def _check_lost_hosts(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, *, restoring: bool = False) -> None:
-    """Refuses an acknowledgement without effect. A host that is not on record may have been released by the same command before.
-
-    A restore of etcd also leaves out lost hosts that are still in the spec.
-    """
+def _check_lost_hosts(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions) -> None:
+    """Refuses an acknowledgement without effect. A host that is not on record may have been released by the same command before."""
     state = context.environment.run(records.management.load_state())[0] if wait.lost_hosts else None
     specs = {str(host.name): host for host in cluster.spec.hosts}
     for name, machine in wait.lost_hosts.items():
         host = HostView(name, specs.get(name), state.inventory.get(name) if state else None)
-        stays = host.spec is not None and not host.leaving and not cluster.deleting and not restoring
+        stays = host.spec is not None and not host.leaving and not cluster.deleting
         refuse_ineffective(name, machine, host.entry.machine_id if host.entry else "", stays=stays)
         if host.entry is None:
             print_message(f"--acknowledge-lost {name}: {cluster.name} has no such host, or has released it already")

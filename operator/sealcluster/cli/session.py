@@ -37,6 +37,7 @@ def desired_of(cluster: SealCluster, lost: Mapping[str, str] | None = None) -> D
         deleting=cluster.deleting,
         annotations=annotations,
         labels=dict(meta.labels),
+        keeps_annotations=False,
     )
 
 

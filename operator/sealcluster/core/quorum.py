@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 
 from sealcluster.core.facts import EtcdMember
@@ -53,9 +54,24 @@ def _address(url: str) -> str:
     return url.removeprefix("https://").rpartition(":")[0]
 
 
+def foreign_members(view: ClusterView) -> frozenset[str]:
+    """Hosts whose etcd member belongs to another etcd cluster, such as the one from before a restore.
+
+    Ours has the ID on record. If no host shows that, etcd was restored without a record, and ours is that of most hosts
+    that stay.
+    """
+    ids = {h.name: h.facts.etcd.cluster_id for h in view.hosts.values() if h.facts is not None and h.facts.etcd is not None}
+    ours = view.state.init.etcd_cluster_id
+    if ours not in ids.values():
+        staying = Counter(ids[name] for name, entry in view.state.inventory.items() if name in ids and not entry.leaving)
+        ours = max(sorted(staying), key=staying.__getitem__, default=ours)
+    return frozenset(name for name, cluster_id in ids.items() if ours and cluster_id != ours)
+
+
 def etcd_state(view: ClusterView) -> EtcdState:
     """The state by the healthy answer with the longest member list. A partitioned member may have an outdated list."""
-    answers = {h.name: h.facts.etcd for h in view.hosts.values() if h.facts is not None and h.facts.etcd is not None}
+    foreign = foreign_members(view)
+    answers = {h.name: h.facts.etcd for h in view.hosts.values() if h.facts and h.facts.etcd and h.name not in foreign}
     lists = [etcd for etcd in answers.values() if etcd.members]
     if not lists:
         return EtcdState()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
+from enum import StrEnum
 from typing import Any, TypeVar
 
 from sealcluster.api.hosts import SEALOS_ROLES
@@ -22,6 +23,8 @@ MAX_INDENTED = 50
 KEPT_GENERATIONS = 32
 """Earlier generations that a record knows by their IDs. Hosts that lag further behind are recognised by the number."""
 MAINTENANCE = "maintenance"
+KEPT_RELEASED = 2000
+"""Names of released hosts that the record keeps: as many as a cluster can have."""
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
 
@@ -82,7 +85,7 @@ class InitRecord(Record):
     host: str = ""
     """Host of the latest attempt. Empty if that host was released before an attempt succeeded."""
     etcd_cluster_id: str = ""
-    """Set once, after the success. From then on, nothing may run `kubeadm init` or create a CA again."""
+    """Set after the success, and changed by a restore. From then on, nothing may run `kubeadm init` or create a CA again."""
     ca_hash: str = ""
 
     @property
@@ -121,6 +124,28 @@ class ImageRecord(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Refusal(Record):
+    """The latest value of an annotation that was refused."""
+
+    value: str
+    why: str
+    time: float = 0.0
+    """When it was first refused; 0: it is refused for good at once."""
+
+
+class Pending(StrEnum):
+    """What is in etcd, and has to be written again after a restore."""
+
+    VERSION = "version"
+    """The Kubernetes version in kubeadm's configuration, and the CA that `kubeadm join` finds."""
+    SETTINGS = "settings"
+    ADDONS = "addons"
+    """kube-proxy and CoreDNS."""
+    NODES = "nodes"
+    SECRETS = "secrets"
+
+
+@dataclass(frozen=True, slots=True)
 class RestoreRecord(Record):
     """The latest restore of etcd from a snapshot."""
 
@@ -130,6 +155,16 @@ class RestoreRecord(Record):
     """True until all control-plane hosts are members of the restored etcd. Nothing else changes the cluster meanwhile."""
     version: str = ""
     """Earlier Kubernetes version to which the control plane returns with this restore. Empty: it keeps its version."""
+    snapshot_time: float = 0.0
+    """When the snapshot was taken, by the operator's clock; 0: unknown."""
+    reversible: bool = False
+    """True if every host still had its old data when this restore began."""
+    replacing: bool = False
+    """True from just before the first job that replaces data or static pods."""
+    aborted: bool = False
+    """True if it ended before anything was replaced."""
+    pending: tuple[str, ...] = ()
+    """What is still as in the snapshot: values of `Pending`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +175,8 @@ class RotationRecord(Record):
     """Value of the annotation that asked for it. The same value is never carried out twice."""
     running: bool = False
     """True until the former authorities may be dropped."""
+    retire: bool = False
+    """True if a later request has asked to drop them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,6 +243,14 @@ class StateRecord(Record):
     restore: RestoreRecord = field(default_factory=RestoreRecord)
     rotation: RotationRecord = field(default_factory=RotationRecord)
     encryption: EncryptionRecord = field(default_factory=EncryptionRecord)
+    snapshot_request: str = ""
+    """Value of the annotation that last asked for snapshots."""
+    served: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By annotation: digests of the values that are never carried out again (`core.requests`)."""
+    refusals: Mapping[str, Refusal] = field(default_factory=dict)
+    """By annotation."""
+    released: tuple[str, ...] = ()
+    """Names of hosts that have left the cluster, the latest last. A restore of etcd may bring their Nodes back."""
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
     seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
@@ -256,11 +301,26 @@ class StateRecord(Record):
         changing = "" if self.changing == name else self.changing
         return replace(self, init=init, changing=changing, inventory={k: v for k, v in self.inventory.items() if k != name})
 
+    def with_released(self, *names: str) -> StateRecord:
+        """A copy that remembers that these hosts have left."""
+        if not self.init.initialized:
+            return self
+        earlier = (name for name in self.released if name not in names)
+        return replace(self, released=(*earlier, *names)[-KEPT_RELEASED:])
+
+    def _before_rebuild(self) -> StateRecord:
+        """The snapshot has the Nodes of the lost hosts. `kubeadm init` writes everything else again."""
+        lost = (name for name, entry in self.inventory.items() if "control-plane" in entry.roles)
+        secrets = (Pending.SECRETS,) if self.encryption.request else ()
+        return replace(self.with_released(*lost), restore=RestoreRecord(self.restore.request, pending=(Pending.NODES, *secrets)))
+
     def without_control_plane(self, snapshot: str) -> StateRecord:
         """A copy from which the next `kubeadm init` builds the control plane again, after all its hosts were lost. `snapshot`: see `rebuild`."""
         workers = {name: entry for name, entry in self.inventory.items() if "control-plane" not in entry.roles}
         fence = self.fence + TAKEOVERS  # newer than every record that was written since the backup
-        return replace(self, fence=fence, rebuild=snapshot, init=InitRecord(), inventory=workers, changing="", from_backup=True)
+        return replace(
+            self._before_rebuild(), fence=fence, rebuild=snapshot, init=InitRecord(), inventory=workers, changing="", from_backup=True
+        )
 
     def with_guest(self, image: str, record: GuestRecord) -> StateRecord:
         """A copy with this result for the application image."""
@@ -308,6 +368,10 @@ class StateRecord(Record):
         data["ran"] = _parse(RanRecord, {**data.get("ran", {}), "images": images})
         data["init"] = _parse(InitRecord, data.get("init", {}))
         data["restore"] = _parse(RestoreRecord, data.get("restore", {}))
+        data["restore"] = replace(data["restore"], pending=tuple(data["restore"].pending))
+        data["served"] = {annotation: tuple(digests) for annotation, digests in data.get("served", {}).items()}
+        data["refusals"] = {annotation: _parse(Refusal, record) for annotation, record in data.get("refusals", {}).items()}
+        data["released"] = tuple(data.get("released", ()))
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
         for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), (ImageRecord, "images"), (ImageRecord, "upgrade_path")):

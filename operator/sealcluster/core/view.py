@@ -207,6 +207,8 @@ class ClusterView:
     backups: BackupView | None = None
     """None until the store was observed, and for a cluster without one."""
     annotations: Mapping[str, str] = field(default_factory=dict)
+    keeps_annotations: bool = True
+    """See `Desired`."""
     labels: Mapping[str, str] = field(default_factory=dict)
     config_texts: Mapping[tuple[str, str, str], str] = field(default_factory=dict, repr=False)
     """Texts that the spec takes from Secrets and ConfigMaps, by kind, name and key."""

@@ -163,6 +163,7 @@ def make_view(observer: Observer, names: Iterable[str], running: Mapping[str, Ac
         hold=observer.hold,
         backups=observer.backup_store.found,
         annotations=dict(observer.desired.annotations),
+        keeps_annotations=observer.desired.keeps_annotations,
         labels=dict(observer.desired.labels),
     )
 

@@ -19,6 +19,7 @@ from sealcluster.core.key_files import AUTHORITY_FILES
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import CONNECT, Action, Failure, Hold, Problem
 from sealcluster.core.ports import PKI, Endpoint, FactsQuery, Fence, HostPort, HostTarget, Workload
+from sealcluster.core.quorum import foreign_members
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import BOOT_TIME, INITIALIZED, JOINED, ClusterView, HostView
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
@@ -139,7 +140,9 @@ class Observer:
     def workload(self) -> Workload:
         """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address."""
         port = int(self.desired.spec.endpoint.port)
-        hosts = self._control_plane_view().joined_control_plane
+        view = self._control_plane_view()
+        foreign = foreign_members(view)
+        hosts = [h for h in view.joined_control_plane if h.name not in foreign]
         endpoints = [Endpoint(h.name, h.address, port) for h in hosts]
         address = self.desired.spec.endpoint.address
         if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):

@@ -11,6 +11,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
+from sealcluster.rules.after_restore import wait_for_refresh
 from sealcluster.rules.disruption import admit
 
 log = logging.getLogger("sealcluster.engine")
@@ -37,7 +38,7 @@ class Planner:
         if view.deleting:
             return plans
         if not view.state.restore.running:  # a restore needs every control-plane host
-            plans = leave_alone(view, phases, plans)
+            plans = leave_alone(view, phases, wait_for_refresh(view, plans))
         return admit(view, plans, lambda name: self.may_act(view, name))
 
     def may_act(self, view: ClusterView, name: str) -> bool:

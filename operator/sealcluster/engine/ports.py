@@ -25,6 +25,8 @@ class Desired:
     """Value of the retry annotation. A new value retries all failed actions at once."""
     refused: Problem | None = None
     """Why the object's newest spec was refused. `spec` is then the last accepted one."""
+    keeps_annotations: bool = True
+    """False for the command line, whose annotations last for one command: a missing one takes no request back."""
 
 
 @dataclass(frozen=True, slots=True)

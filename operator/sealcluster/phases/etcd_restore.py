@@ -1,299 +1,385 @@
 """Restore etcd from a snapshot on a control-plane host, if a person asks for it (the annotation `sealcluster.io/restore`).
 
-All API servers and etcd members stop. The snapshot then becomes a new etcd cluster with one member, and the other hosts join it one at a time.
-The state record names the restore until its end, and hosts keep what was done in their journals. So it survives a crash, and happens once.
-Until it has ended, no other phase changes anything.
+A restore is a transaction:
 
-This is also how a control plane returns to an earlier Kubernetes version, because kubeadm cannot downgrade it: the snapshot from before the upgrade is
-restored together with the static pods of that version.
+1. Prepare. Every host checks what it needs, and the host with the snapshot builds the new data beside the old ones.
+2. Stop all API servers and etcd members. Up to here, a restore is aborted if the request is removed.
+3. Replace the data. They become a new etcd cluster with one member, and the other hosts join it one at a time.
+4. Write again what SealCluster keeps in etcd (`rules.after_restore`). Other phases work again meanwhile.
+
+The state record names the restore, and hosts keep what was done in their journals. So it survives a crash.
+
+This is also how a control plane returns to an earlier Kubernetes version, because kubeadm cannot downgrade it: the
+snapshot from before the upgrade is restored together with the static pods of that version.
 """
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
-from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import EtcdMember, Job, Op, RestoreSnapshot, StartEtcdMember, StopControlPlane
+from sealcluster.core.errors import StateConflict
+from sealcluster.core.ops import (
+    EtcdMember,
+    Job,
+    Op,
+    PrepareRestore,
+    RestoreSnapshot,
+    ResumeControlPlane,
+    StartEtcdMember,
+    StopControlPlane,
+)
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
-from sealcluster.core.state import RestoreRecord
-from sealcluster.core.updates import RETURNED
+from sealcluster.core.requests import with_refusal, with_served
+from sealcluster.core.state import Pending, Refusal, RestoreRecord, StateRecord
+from sealcluster.core.updates import ETCD_MANIFEST, RETURNED
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.after_restore import REFRESH_JOB, delete_former_nodes, encrypt_secrets, refresh_configuration
 from sealcluster.phases.steps.etcd_lock import etcd_lock
-from sealcluster.rules.etcd_restore import RESTORE_JOB, START_JOB, STOP_JOB
-from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, acknowledge, acknowledged, out_of_reach, replaced
-from sealcluster.rules.kubernetes_versions import reason_not_to_return
-from sealcluster.rules.names import PULL_IMAGES, running_job
+from sealcluster.phases.steps.requests import record_refusal
+from sealcluster.rules.after_restore import next_refresh, pending_after_restore
+from sealcluster.rules.etcd_restore import (
+    ETCD_RESTORE,
+    PREPARE_JOB,
+    RESTORE_JOB,
+    RESUME_JOB,
+    START_JOB,
+    STOP_JOB,
+    can_abort,
+    control_plane_on_record,
+    entry_of,
+    has_done,
+    members,
+    must_resume,
+    parse_request,
+    restore_digest,
+    snapshot_of,
+    source_of,
+    taken_back,
+)
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
+from sealcluster.rules.names import API_SERVER, PULL_IMAGES, running_job
+from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
+from sealcluster.rules.restore_checks import (
+    earlier_version,
+    lost_in_restore,
+    lost_quorum,
+    newer_kubelet,
+    obstacle,
+    second_cluster,
+)
 
 BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
+PREPARE = ActionType("prepare", "prepare the restore")
 STOP = ActionType("stop", "stop the control plane", Stops.CLUSTER)
+RETURN = ActionType("return", "return to the earlier static pods", Stops.CLUSTER)
 RESTORE = ActionType("restore", "restore the snapshot", Stops.CLUSTER)
+RECORD = ActionType("record", "record the restored etcd")
 ADD = ActionType("add", "add {subject} to the restored etcd", Stops.CLUSTER)
 START = ActionType("start", "start etcd as a new member", Stops.CLUSTER)
 PROMOTE = ActionType("promote", "make {subject} a voting member of etcd", Stops.CLUSTER)
-END = ActionType("end", "end the restore", Stops.CLUSTER)
+END = ActionType("end", "end the restore")
+ABORT = ActionType("abort", "abort the restore")
+RESUME = ActionType("resume", "start the control plane as it was")
+REFRESH = ActionType("refresh", "bring kubeadm's configuration up to date")
+DELETE_NODES = ActionType("delete-nodes", "delete the Nodes of hosts that have left")
+ENCRYPT = ActionType("encrypt", "encrypt all Secrets again")
 
-LOST_AFTER = 300.0
-"""Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
-BRING_BACK = "bring them back or, if they are lost for good"
+_JOBS = {
+    PREPARE: PREPARE_JOB,
+    STOP: STOP_JOB,
+    RETURN: RETURNED,
+    RESTORE: RESTORE_JOB,
+    ADD: ETCD_JOB,
+    START: START_JOB,
+    PROMOTE: ETCD_JOB,
+    RESUME: RESUME_JOB,
+    REFRESH: REFRESH_JOB,
+}
+TAKEN_BACK = "the request was removed"
 
 
 class EtcdRestore(Phase):
     """One restore. Its steps follow from the state record and the hosts' journals."""
 
-    name = "etcd-restore"
+    name = ETCD_RESTORE
     title = "restoring etcd"
     milestone = True
     stall_reason = Reason.RESTORE_FAILED
     changes_nodes = True
     during_restore = True
+    needs_texts = False
     acts_in_maintenance = True
     acts_on_leaving_hosts = True
-    exclusive_jobs = frozenset({STOP_JOB, RETURNED, RESTORE_JOB, START_JOB})
+    exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURNED, RESTORE_JOB, START_JOB, RESUME_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The next step, or nothing if no restore was requested. Another request takes the place of a running restore once it can be carried out:
-        the host with the first snapshot may be lost."""
+        """Another request takes the place of a running restore once it can begin: the first snapshot may be lost."""
         if not view.initialized:
             return PhasePlan()
-        running, request = view.state.restore.running, view.annotations.get(RESTORE_ANNOTATION, "")
-        found = _source(view, request)
-        # If the snapshot was restored before, the state record is older than that restore.
-        if request in ("", view.state.restore.request) or (found is not None and found.done(RESTORE_JOB, _digest(view, request))):
-            return replace(self._next(view), problems=_lost_hosts(view)) if running else PhasePlan(problems=_lost_quorum(view))
-        why_not, remedy = _obstacle(view, request)
-        if why_not:
-            text = f"restoring etcd from {request}: {why_not}"
-            problem = Problem("RestoreFailed", text, phase=self.name, remedy=remedy, cluster=True)
-            return replace(self._next(view) if running else PhasePlan(), problems=(problem,))
-        waiting_for = _newer_kubelet(view) if _earlier_version(view, request) else ""
-        if not (running or view.images or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())):
-            waiting_for = "the cluster images"  # they tell whether the control plane returns to an earlier version
-        return PhasePlan((Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=waiting_for),), total=1)
-
-    def _next(self, view: ClusterView) -> PhasePlan:
-        request = view.state.restore.request
-        key, hosts, source = _digest(view, request), _members(view), _source(view, request)
-        silent = [h.name for h in hosts if h.facts is None]
-        changing = next((h.name for h in hosts if running_job(h, *ETCD_JOBS)), "")
-        waiting_for = f"{silent[0]} to answer" if silent else f"the etcd change on {changing}" if changing else ""
-        if source is None or not source.done(RESTORE_JOB, key):
-            where = source.name if source is not None else request
-            left = [h for h in hosts if h.facts is not None and not h.done(_stop_job(view), key)]
-            actions = [self._action(STOP, h.name, f"{request} is restored", waiting_for, hosts, _stop_job(view)) for h in left]
-            blocked = waiting_for or (f"{left[0].name} to stop" if left else "")
-            actions.append(self._action(RESTORE, where, "its control plane has stopped", blocked, hosts, RESTORE_JOB))
-            return PhasePlan(tuple(actions), done=len(hosts) - len(left) - len(silent), total=2 * len(hosts))
-        others = [h for h in hosts if h.name != source.name and not h.leaving]
-        steps = [(h, step) for h in others if (step := _join_step(view, h, key)) is not None]
-        done = 2 * len(hosts) - len(steps)
-        if not steps:
-            waiting_for = "" if view.cluster.reachable else "an API server"
-            return PhasePlan((self._action(END, "", "all members have joined", waiting_for, hosts),), done=done, total=2 * len(hosts))
-        actions = []
-        for host, kind in steps:
-            on_source = kind in (ADD, PROMOTE)
-            waiting_for = "" if etcd_state(view).voters else f"etcd on {source.name}"
-            if host is not steps[0][0]:
-                waiting_for = f"{steps[0][0].name} to join"
-            elif host.facts is None:
-                waiting_for = f"{host.name} to answer"
-            where, subject = (source.name, host.name) if on_source else (host.name, "")
-            job = ETCD_JOB if on_source else START_JOB
-            actions.append(self._action(kind, where, "it is no member of the restored etcd", waiting_for, hosts, job, subject))
-        return PhasePlan(tuple(actions), done=done, total=2 * len(hosts))
-
-    def _action(
-        self, kind: ActionType, host: str, why: str, waiting_for: str, hosts: Iterable[HostView], job: str = "", subject: str = ""
-    ) -> Action:
-        watch = tuple(h.name for h in hosts)
-        return Action(self.name, kind, host, why, waiting_for, subject=subject, watch=watch, job=job)
+        plan = _running(view) if view.state.restore.running else _idle(view)
+        request = _request(view)
+        if not request:
+            why = refused_for_good(view, RESTORE_ANNOTATION)
+            problems = (_refused(view, f"refused: {why}", ask_again(view, RESTORE_ANNOTATION)),) if why else ()
+            return replace(plan, problems=(*plan.problems, *problems))
+        found = obstacle(view, request)
+        if found is not None:
+            actions = (*refuse(view, self.name, RESTORE_ANNOTATION, found.why), *plan.actions)
+            return replace(plan, actions=actions, problems=(_refused(view, *found), *plan.problems))
+        begin = Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=_before_begin(view, request))
+        if begin.waiting_for:
+            return replace(plan, actions=(*plan.actions, begin))
+        return PhasePlan((begin,), total=1)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One step."""
-        if action.type is BEGIN:
-            request = view.annotations[RESTORE_ANNOTATION]
-            record = RestoreRecord(request, running=True, version=_earlier_version(view, request))
-            lost = _lost_applications(view, request)
-            await context.executor.update_state(
-                lambda s: replace(s, restore=record, guests={name: guest for name, guest in s.guests.items() if name not in lost})
-            )
-            return
-        if action.type is END:
-            await context.executor.update_state(
-                lambda s: replace(s, restore=replace(s.restore, running=False), version=s.restore.version or s.version)
-            )
-            return
-        request = view.state.restore.request
-        key = _digest(view, request)
-        if action.type is STOP:
-            version = "" if view.hosts[action.host].leaving else view.state.restore.version  # a host that leaves does not start again
-            await self._run(context, action, _stop_job(view), key, StopControlPlane(version), 300)
-        elif action.type is RESTORE:
-            await self._run(context, action, RESTORE_JOB, key, RestoreSnapshot(_parts(request)[1]), 3600)
-        elif action.type is START:
-            await self._run(context, action, START_JOB, key, StartEtcdMember(_member_urls(view, view.hosts[action.host])), 300)
+        """One step. Each is safe to repeat after a crash at any point."""
+        if action.type in _CHANGES:
+            await _change_record(context, view, lambda state: _CHANGES[action.type](view, action, state))
+        elif action.type is REFUSE:
+            await record_refusal(context, view, RESTORE_ANNOTATION, action.why)
+        elif action.type is REFRESH:
+            refresh = next_refresh(view)
+            assert refresh is not None
+            await refresh_configuration(context, view, refresh)
+        elif action.type is DELETE_NODES:
+            await delete_former_nodes(context, view)
+        elif action.type is ENCRYPT:
+            await encrypt_secrets(context, view)
+        elif action.type in (ADD, PROMOTE):
+            await _change_members(context, view, action)
         else:
-            host = view.hosts[action.subject]
-            member = etcd_state(view).member(host.name, host.node_ip)
-            op = EtcdMember("promote", member.id) if member is not None else EtcdMember("add", _peer_url(host))
-            async with etcd_lock(context, action.host):
-                await self._run(context, action, ETCD_JOB, digest(op.action, op.member_id, key), op, 180)
-
-    @staticmethod
-    async def _run(context: Context, action: Action, step: str, key: str, op: Op, seconds: float) -> None:
-        await context.executor.run(action.host, Job(step, key, op, seconds), reason="RestoreFailed")
+            if action.type in (RETURN, RESTORE):
+                await _change_record(context, view, lambda state: _replacing(view, state))
+            key = restore_digest(view, view.state.restore.request)
+            job = Job(action.job, key, _operation(view, action), 3600 if action.type in (PREPARE, RESTORE) else 300)
+            await context.executor.run(action.host, job, reason=Reason.RESTORE_FAILED)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """All members of etcd see the change."""
-        return {*((action.host,) if action.host else ()), *(h.name for h in _members(view()))}
+        return {*((action.host,) if action.host else ()), *(h.name for h in members(view()))}
 
 
-def _parts(request: str) -> tuple[str, int]:
-    """Host and revision in ``<host>/<revision>``. Anything after an ``@`` only makes the request a new one."""
-    host, _, revision = request.partition("@")[0].strip().rpartition("/")
-    return host, int(revision) if revision.isascii() and revision.isdigit() else 0
+# --- plans ------------------------------------------------------------------------------------------------------------
+def _request(view: ClusterView) -> str:
+    """The request that is still to be carried out. The state record may be older than a restore in a host's journal."""
+    request = requested(view, RESTORE_ANNOTATION)
+    source = source_of(view, request)
+    return "" if source is not None and source.done(RESTORE_JOB, restore_digest(view, request)) else request
 
 
-def _source(view: ClusterView, request: str) -> HostView | None:
-    """The host that has the snapshot."""
-    return view.hosts.get(_parts(request)[0])
+def _refused(view: ClusterView, why: str, remedy: str) -> Problem:
+    text = f"restoring etcd from {view.annotations[RESTORE_ANNOTATION]}: {why}"
+    return Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True)
 
 
-def _digest(view: ClusterView, request: str) -> str:
-    return digest("restore", view.state.cluster_id, request)
+def _before_begin(view: ClusterView, request: str) -> str:
+    no_images = view.problems or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
+    if not (view.state.restore.running or view.images or no_images):
+        return "the cluster images"  # they tell whether the control plane returns to an earlier version
+    if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
+        return "the data of the running restore to be in place"
+    return newer_kubelet(view) if earlier_version(view, request) else ""
 
 
-def _members(view: ClusterView) -> list[HostView]:
-    """Control-plane hosts that may run etcd, without those that a person acknowledged as lost."""
-    return [
-        h
-        for h in view.hosts.values()
-        if h.entry is not None
-        and h.was_control_plane
-        and (h.facts is None or view.joined(h))
-        and not (out_of_reach(h) and acknowledged(view, h))
-    ]
+def _action(view: ClusterView, kind: ActionType, host: str, why: str, waiting_for: str = "", subject: str = "") -> Action:
+    watch = tuple(h.name for h in members(view))
+    return Action(ETCD_RESTORE, kind, host, why, waiting_for, subject=subject, watch=watch, job=_JOBS.get(kind, ""))
 
 
-def _lost_quorum(view: ClusterView) -> tuple[Problem, ...]:
-    """The problem of a cluster whose API is down because half of its control-plane hosts or more are lost. Only a person can help."""
-    members = [h for h in view.hosts.values() if h.entry is not None and h.was_control_plane]
-    lost = _lost(view)
-    if view.cluster.reachable or not lost or 2 * len(lost) < len(members):
-        return ()
-    names = ", ".join(h.name for h in lost)
-    text = f"etcd has lost its quorum: {len(lost)} of {len(members)} control-plane hosts do not answer ({names})"
-    return (Problem("EtcdUnhealthy", text, phase=EtcdRestore.name, remedy=_restore_another(view, lost), cluster=True),)
+def _idle(view: ClusterView) -> PhasePlan:
+    """While no restore runs: what the last one has left to do, and what would need one."""
+    actions = tuple(_left_to_do(view))
+    problems = () if any(a.type is RESUME for a in actions) else (*lost_quorum(view), *second_cluster(view))
+    return PhasePlan(actions, problems, total=len(actions))
 
 
-def _lost_hosts(view: ClusterView) -> tuple[Problem, ...]:
-    """The problem of a running restore that waits for lost hosts. If the snapshot is lost too, another one has to take its place."""
-    request, lost = view.state.restore.request, _lost(view)
-    source = _source(view, request)
-    if source is None or source in lost:
-        remedy = _restore_another(view, lost, _parts(request)[1])
-    else:
-        lost = [h for h in lost if not acknowledged(view, h)]
-        remedy = _restore_without(view, lost, request)
-    if not lost:
-        return ()
-    text = f"restoring etcd from {request}: no answer from {', '.join(h.name for h in lost)}"
-    return (Problem("RestoreFailed", text, phase=EtcdRestore.name, remedy=remedy, cluster=True),)
+def _left_to_do(view: ClusterView) -> Iterator[Action]:
+    for host in control_plane_on_record(view) if view.state.restore.aborted else ():
+        if must_resume(view, host):
+            yield _action(view, RESUME, host.name, "the restore was aborted")
+    why = "etcd was restored"
+    if (refresh := next_refresh(view)) is not None:
+        yield _action(view, REFRESH, refresh.host.name, why)
+    for part, kind in ((Pending.NODES, DELETE_NODES), (Pending.SECRETS, ENCRYPT)):
+        if part in view.state.restore.pending and view.cluster.reachable:
+            yield _action(view, kind, "", why)
 
 
-def _lost(view: ClusterView) -> list[HostView]:
-    """Control-plane hosts that have been out of reach for so long that they do not just reboot. None while no host at all answers: the operator's
-    own network may be down."""
-    if all(h.facts is None for h in view.hosts.values()):
-        return []
-    members = (h for h in view.hosts.values() if h.entry is not None and h.was_control_plane)
-    return [h for h in members if out_of_reach(h) and (h.unreachable_for >= LOST_AFTER or replaced(h) or acknowledged(view, h))]
+def _running(view: ClusterView) -> PhasePlan:
+    if can_abort(view) and (why := _reason_to_abort(view)):
+        return PhasePlan((_action(view, ABORT, "", why),), total=1)
+    source = source_of(view, view.state.restore.request)
+    if source is not None and has_done(view, source, RESTORE_JOB):
+        return replace(_join(view, source), problems=lost_in_restore(view))
+    return replace(_replace(view, source), problems=lost_in_restore(view))
 
 
-def _restore_another(view: ClusterView, lost: Iterable[HostView], revision: float = math.inf) -> str:
-    """What to do about lost hosts without which etcd cannot go on: restore the newest snapshot that is left, up to this revision if there is one."""
-    hosts = [h for h in view.hosts.values() if h.entry is not None and h.was_control_plane and not h.leaving and not replaced(h)]
-    snapshots = [(s.revision, h.name) for h in hosts if h.facts is not None for s in h.facts.snapshots]
-    if not snapshots:
-        return f"{BRING_BACK}, build the control plane again from a backup: sealcluster recover BACKUP --identity FILE --rebuild"
-    number, name = max((s for s in snapshots if s[0] <= revision), default=min(snapshots))
-    again = "@again" if f"{name}/{number}" == view.state.restore.request else ""  # the same value is never carried out twice
-    return _restore_without(view, lost, f"{name}/{number}{again}")
+def _reason_to_abort(view: ClusterView) -> str:
+    if taken_back(view):
+        return TAKEN_BACK
+    for host in members(view):
+        entry = entry_of(view, host, PREPARE_JOB)
+        key = EtcdRestore.key(host.name, PREPARE)
+        if entry is not None and entry.state == "failed" and key not in view.running_keys:
+            failure = view.failures.get(key)
+            return failure.problem.message if failure else f"{PREPARE_JOB} failed on {host.name}: see `sealcluster logs`"
+    return ""
 
 
-def _restore_without(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
-    """What to do about hosts without which etcd cannot go on."""
-    return f"{BRING_BACK}, remove them from spec.hosts and restore a snapshot: {acknowledge(view, *lost)} {RESTORE_ANNOTATION}={request}"
+def _replace(view: ClusterView, source: HostView | None) -> PhasePlan:
+    """The steps up to the new data. Each begins when all hosts have done the one before."""
+    record, hosts = view.state.restore, members(view)
+    staying = [h for h in hosts if not h.leaving]  # a host that leaves only stops
+    silent = next((h.name for h in hosts if h.facts is None or out_of_reach(h)), "")
+    changing = next((h.name for h in hosts if running_job(h, *ETCD_JOBS)), "")
+    waiting_for = ""
+    if silent or source is None or source.facts is None:
+        waiting_for = f"{silent or parse_request(record.request)[0]} to answer"
+    elif changing:
+        waiting_for = f"the etcd change on {changing}"
+    actions = []
+    for kind, where in ((PREPARE, staying), (STOP, hosts), (RETURN, staying if record.version else [])):
+        left = [h.name for h in where if h.facts is not None and not has_done(view, h, _JOBS[kind])]
+        actions += [_action(view, kind, name, f"{record.request} is restored", waiting_for) for name in left]
+        if left and not waiting_for:
+            waiting_for = f"{left[0]} to {kind.title}"
+    actions.append(_action(view, RESTORE, parse_request(record.request)[0], "it was requested", waiting_for))
+    stopped = sum(has_done(view, h, STOP_JOB) for h in hosts)
+    return PhasePlan(tuple(actions), done=stopped, total=2 * len(hosts))
 
 
-def _obstacle(view: ClusterView, request: str) -> tuple[str, str]:
-    """Why this restore cannot begin, and what to do; empty: it can."""
-    name, revision = _parts(request)
-    remedy = f"see `sealcluster snapshots` for what there is, or remove the annotation {RESTORE_ANNOTATION}"
-    silent = [h for h in _members(view) if h.facts is None]
-    if silent:
-        return f"{silent[0].name} does not answer, and its etcd might go on with the old data", _restore_without(view, silent, request)
-    host = view.hosts.get(name)
-    if host is None or host.facts is None or host.leaving or revision not in [s.revision for s in host.facts.snapshots]:
-        return "there is no such snapshot", remedy
-    earlier, returning = _earlier_version(view, request), view.state.restore.version if view.state.restore.running else ""
-    if returning and not earlier:
-        return f"the control plane is returning to {returning}, and the snapshot is from another version", remedy
-    return reason_not_to_return(view, earlier) if earlier else "", remedy
+def _join(view: ClusterView, source: HostView) -> PhasePlan:
+    """The steps from the new data to the end."""
+    assert source.facts is not None
+    hosts, etcd = members(view), source.facts.etcd
+    total = 2 * len(hosts)
+    if etcd is None or etcd.cluster_id != view.state.init.etcd_cluster_id:
+        waiting_for = f"etcd on {source.name}" if etcd is None else ""
+        return PhasePlan((_action(view, RECORD, "", "it has a new cluster ID", waiting_for),), done=len(hosts), total=total)
+    back = [h for h in hosts if h.leaving and h is not source and not out_of_reach(h) and _runs_old_etcd(view, h)]
+    actions = [_action(view, STOP, h.name, "it was lost, and is back with the old data") for h in back]
+    steps = [(h, step) for h in hosts if h is not source and not h.leaving and (step := _join_step(view, h))]
+    for host, kind in steps:
+        waiting_for = "" if etcd_state(view).voters else f"etcd on {source.name}"
+        if host is not steps[0][0]:
+            waiting_for = f"{steps[0][0].name} to join"
+        elif host.facts is None:
+            waiting_for = f"{host.name} to answer"
+        where, subject = (host.name, "") if kind is START else (source.name, host.name)
+        actions.append(_action(view, kind, where, "it is no member of the restored etcd", waiting_for, subject))
+    if not actions:
+        actions.append(_action(view, END, "", "all members have joined", "" if view.cluster.reachable else API_SERVER))
+    return PhasePlan(tuple(actions), done=total - len(steps), total=total)
 
 
-def _earlier_version(view: ClusterView, request: str) -> str:
-    """The version to which the control plane returns with this snapshot, because the spec asks for it too; empty: it keeps its version."""
-    name, revision = _parts(request)
-    host = view.hosts.get(name)
-    snapshots = host.facts.snapshots if host is not None and host.facts is not None else ()
-    running = view.state.restore.running  # some hosts may have returned already, and then none can tell
-    version = view.state.restore.version if running else view.version if view.updates.ahead else ""
-    return version if any((s.revision, s.version) == (revision, version) for s in snapshots) else ""
+def _runs_old_etcd(view: ClusterView, host: HostView) -> bool:
+    running = host.facts is not None and ETCD_MANIFEST in host.facts.manifests
+    return running and not has_done(view, host, START_JOB)
 
 
-def _newer_kubelet(view: ClusterView) -> str:
-    """A kubelet may not be newer than its API server, so all of them return first. Without an API server, none can."""
-    wanted = version_numbers(view.version)[:2]
-    newer = next((name for name, node in view.cluster.nodes.items() if version_numbers(node.version)[:2] > wanted), "")
-    return f"the kubelet on {newer} to return to {view.version}" if newer else ""
-
-
-def _lost_applications(view: ClusterView, request: str) -> frozenset[str]:
-    """Applications whose commands ran after the snapshot. They have to run again."""
-    name, revision = _parts(request)
-    host = view.hosts.get(name)
-    if host is None or host.facts is None:
-        return frozenset()
-    taken = min((s.time - host.facts.skew for s in host.facts.snapshots if s.revision == revision), default=math.inf)
-    return frozenset(image for image, guest in view.state.guests.items() if guest.time > taken)
-
-
-def _stop_job(view: ClusterView) -> str:
-    return RETURNED if view.state.restore.version else STOP_JOB
-
-
-def _join_step(view: ClusterView, host: HostView, key: str) -> ActionType | None:
+def _join_step(view: ClusterView, host: HostView) -> ActionType | None:
     """What this host needs next to be a member of the restored etcd; None: nothing."""
     member = etcd_state(view).member(host.name, host.node_ip)
     if member is None:
         return ADD
-    if not host.done(START_JOB, key):
+    if not has_done(view, host, START_JOB):
         return START
     return PROMOTE if member.learner else None
 
 
-def _peer_url(host: HostView) -> str:
-    return f"https://{host.node_ip}:2380"
+# --- jobs -------------------------------------------------------------------------------------------------------------
+def _operation(view: ClusterView, action: Action) -> Op:
+    record = view.state.restore
+    name, revision = parse_request(record.request)
+    if action.type is PREPARE:
+        snapshot = snapshot_of(view, record.request)
+        known = max((s.revision for h in members(view) if h.facts is not None for s in h.facts.snapshots), default=0)
+        own = revision if action.host == name else None
+        return PrepareRestore(own, above=known, size=snapshot.size if snapshot else 0, version=record.version)
+    if action.type is START:
+        source = view.hosts[name].facts
+        # A member that never started has no name yet.
+        urls = tuple((member.name or action.host, url) for member in etcd_state(view).members for url in member.peer_urls)
+        return StartEtcdMember(urls, source.pod_images.get(ETCD_MANIFEST, "") if source is not None else "")
+    simple: dict[ActionType, Op] = {
+        STOP: StopControlPlane(),
+        RETURN: StopControlPlane(record.version),
+        RESTORE: RestoreSnapshot(revision),
+        RESUME: ResumeControlPlane(),
+    }
+    return simple[action.type]
 
 
-def _member_urls(view: ClusterView, host: HostView) -> tuple[tuple[str, str], ...]:
-    """Name and peer URL of every member, this host included. A member that never started has no name yet."""
-    return tuple((member.name or host.name, url) for member in etcd_state(view).members for url in member.peer_urls)
+async def _change_members(context: Context, view: ClusterView, action: Action) -> None:
+    host = view.hosts[action.subject]
+    member = etcd_state(view).member(host.name, host.node_ip)
+    op = EtcdMember("promote", member.id) if member is not None else EtcdMember("add", f"https://{host.node_ip}:2380")
+    key = digest(op.action, op.member_id, restore_digest(view, view.state.restore.request))
+    async with etcd_lock(context, action.host):
+        await context.executor.run(action.host, Job(ETCD_JOB, key, op, 180), reason=Reason.RESTORE_FAILED)
+
+
+# --- changes of the state record --------------------------------------------------------------------------------------
+async def _change_record(context: Context, view: ClusterView, change: Callable[[StateRecord], StateRecord]) -> None:
+    """Change the record, unless the restore was aborted or replaced since the plan."""
+    planned = view.state.restore
+
+    def checked(state: StateRecord) -> StateRecord:
+        if (state.restore.request, state.restore.running) != (planned.request, planned.running):
+            raise StateConflict("recording a step of the restore: the restore has changed meanwhile")
+        return change(state)
+
+    await context.executor.update_state(checked)
+
+
+def _begun(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+    request = view.annotations[RESTORE_ANNOTATION]
+    source, snapshot = source_of(view, request), snapshot_of(view, request)
+    assert source is not None and source.facts is not None and snapshot is not None
+    record = RestoreRecord(
+        request,
+        running=True,
+        version=earlier_version(view, request),
+        snapshot_time=snapshot.time - source.facts.skew,
+        reversible=not state.restore.running or can_abort(view),
+        pending=state.restore.pending,  # this one may be aborted
+    )
+    return replace(with_served(state, RESTORE_ANNOTATION, request), restore=record)
+
+
+def _replacing(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Hosts that were removed keep the old data. If they return to the spec, they have to be cleaned first."""
+    source = parse_request(state.restore.request)[0]
+    for host in control_plane_on_record(view):
+        if host.leaving and host.name != source and host.name in state.inventory:
+            state = state.with_host(replace(state.inventory[host.name], leaving=True))
+    return replace(state, restore=replace(state.restore, replacing=True))
+
+
+def _recorded(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+    facts = view.hosts[parse_request(state.restore.request)[0]].facts
+    assert facts is not None and facts.etcd is not None
+    return replace(state, init=replace(state.init, etcd_cluster_id=facts.etcd.cluster_id))
+
+
+def _ended(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+    """Applications whose commands ran after the snapshot have to run again."""
+    record = replace(state.restore, running=False, pending=pending_after_restore(view))
+    guests = {name: guest for name, guest in state.guests.items() if not 0 < record.snapshot_time < guest.time}
+    return replace(state, restore=record, version=record.version or state.version, guests=guests)
+
+
+def _aborted(_view: ClusterView, action: Action, state: StateRecord) -> StateRecord:
+    if action.why != TAKEN_BACK:
+        state = with_refusal(state, RESTORE_ANNOTATION, Refusal(state.restore.request, action.why))
+    return replace(state, restore=replace(state.restore, running=False, version="", aborted=True))
+
+
+_CHANGES = {BEGIN: _begun, RECORD: _recorded, END: _ended, ABORT: _aborted}
+"""Actions that change nothing but the state record."""

@@ -6,13 +6,19 @@ disk busy.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
 from sealcluster.core.digest import digest
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import Job, TakeSnapshot
 from sealcluster.core.plan import Action, PhasePlan, Problem, action_key
+from sealcluster.core.requests import with_digests, with_served
+from sealcluster.core.state import StateRecord
 from sealcluster.core.updates import KUBEADM_UPGRADE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.etcd_restore import parse_request, snapshot_of
 from sealcluster.rules.etcd_snapshots import (
     DAY,
     KEYS_JOB,
@@ -28,6 +34,7 @@ from sealcluster.rules.etcd_snapshots import (
     why_due,
 )
 from sealcluster.rules.names import ETCD_SNAPSHOTS
+from sealcluster.rules.requests import requested
 
 TIMEOUT = 3600.0
 WAY_BACK = 7 * DAY
@@ -66,7 +73,17 @@ class EtcdSnapshots(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Take the snapshot and prove it."""
+        if open_request(view, view.hosts[action.host]):
+            await context.executor.update_state(lambda state: _with_request(view, state))
         await context.executor.run(action.host, _job(view, view.hosts[action.host]), reason="SnapshotFailed")
+
+
+def _with_request(view: ClusterView, state: StateRecord) -> StateRecord:
+    """The record in which the request is the latest one. Of the one before, an earlier release kept only the journals."""
+    request = view.annotations[SNAPSHOT_ANNOTATION]
+    entries = (h.facts.journal.get(REQUESTED_JOB) for h in view.joined_control_plane if h.facts is not None)
+    state = with_digests(state, SNAPSHOT_ANNOTATION, *(entry.digest for entry in entries if entry is not None))
+    return replace(with_served(state, SNAPSHOT_ANNOTATION, request), snapshot_request=request)
 
 
 def request_served(view: ClusterView) -> bool:
@@ -93,15 +110,22 @@ def _spared(view: ClusterView, host: HostView) -> tuple[int, ...]:
     return tuple(sorted(newest.values()))
 
 
+def _wanted(view: ClusterView, host: HostView) -> tuple[int, ...]:
+    """The snapshot that a restore is about to use, if this host has it."""
+    running = view.state.restore.request if view.state.restore.running else ""
+    requests = [r for r in (running, requested(view, RESTORE_ANNOTATION)) if parse_request(r)[0] == host.name]
+    return tuple(snapshot.number for request in requests if (snapshot := snapshot_of(view, request)) is not None)
+
+
 def _job(view: ClusterView, host: HostView) -> Job:
     assert host.facts is not None
-    requested, update = open_request(view, host), before_update(view, host)
+    request, update = open_request(view, host), before_update(view, host)
     newest = host.facts.snapshots[0].number if host.facts.snapshots else 0
     # Newer records may keep more of them.
     keep = max(view.spec.etcd.snapshots.keep, len(host.facts.snapshots) if view.hold is not None else 0)
-    op = TakeSnapshot(_version(view), keep, _spared(view, host))
-    if requested:
-        return Job(REQUESTED_JOB, requested, op, TIMEOUT)
+    op = TakeSnapshot(_version(view), keep, (*_spared(view, host), *_wanted(view, host)))
+    if request:
+        return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := after_new_keys(view, host):
         return Job(KEYS_JOB, keys, op, TIMEOUT)
     return Job(UPDATE_JOB, update, op, TIMEOUT) if update else Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)

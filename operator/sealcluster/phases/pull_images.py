@@ -18,6 +18,7 @@ class PullImages(Phase):
     local = True
     needs_texts = False
     milestone = True
+    during_restore = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """One action for each architecture that is not resolved yet."""

@@ -34,6 +34,7 @@ from sealcluster.rules.host_removal import (
     not_clean,
     ours,
     out_of_reach,
+    released,
 )
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.names import API_SERVER, JOIN_CONTROL_PLANE, running_job
@@ -265,7 +266,7 @@ class RemoveHosts(Phase):
             if node is not None:
                 await executor.workload.delete_node(node.name, node.uid)
         else:
-            await executor.forget_host(host.name)
+            await executor.update_state(lambda state: released(view, state, host.name))
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """All members of etcd see the removal of one."""

@@ -18,7 +18,8 @@ from sealcluster.core.digest import digest
 from sealcluster.core.ops import Job, TrustAuthorities
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
-from sealcluster.core.state import RotationRecord
+from sealcluster.core.requests import UNLESS_RUNNING, with_served
+from sealcluster.core.state import RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import REQUEST_JOB, renew_kubelet
@@ -38,8 +39,10 @@ from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REPLACE_AUTHORITIES
+from sealcluster.rules.requests import requested
 
 CREATE = ActionType("create", "create new certificate authorities")
+CONTINUE = ActionType("continue", "add the request to the running replacement")
 RENEW = ActionType("renew", "renew the kubelet's certificates")
 RETIRE = ActionType("retire", "drop the former certificate authorities")
 TRUST = ActionType("trust", "change to the new certificate authorities", Stops.ETCD)
@@ -61,13 +64,15 @@ class ReplaceAuthorities(Phase):
         """The next steps; nothing in a cluster that keeps its CAs."""
         if view.pki is None or not view.initialized:
             return PhasePlan()
-        rotation, request = view.state.rotation, view.annotations.get(ROTATE_AUTHORITIES_ANNOTATION, "")
+        rotation, request = view.state.rotation, requested(view, ROTATE_AUTHORITIES_ANNOTATION)
+        if request.endswith(UNLESS_RUNNING) and (rotation.running or rotating(view.pki) or distrustful(view)):
+            return PhasePlan((Action(self.name, CONTINUE, why=f"{request} was requested"),), total=1)
         if rotating(view.pki):
             return self._renew(view, view.pki) if rotation.running else PhasePlan((self._retire(view),), total=1)
         distrusting = distrustful(view)
         if distrusting:
             return self._trust(view, distrusting)
-        if rotation.running or request not in ("", rotation.request):
+        if rotation.running or request:
             return PhasePlan((Action(self.name, CREATE, why="it was requested", waiting_for=view.unhealthy),), total=1)
         return PhasePlan()
 
@@ -138,9 +143,10 @@ class ReplaceAuthorities(Phase):
         executor, pki = context.executor, view.pki
         assert pki is not None
         if action.type is CREATE:
-            request = view.annotations.get(ROTATE_AUTHORITIES_ANNOTATION, "") or view.state.rotation.request
-            await executor.update_state(lambda state: replace(state, rotation=RotationRecord(request, running=True)))
+            await executor.update_state(lambda state: _begun(view, state))
             await executor.replace_pki(await context.certs.add_successors(pki, certificate_policy(view)))
+        elif action.type is CONTINUE:
+            await executor.update_state(lambda state: _continued(view, state))
         elif action.type is RETIRE:
             await executor.update_state(lambda state: replace(state, rotation=replace(state.rotation, running=False)))
             await executor.replace_pki(without_former(pki))
@@ -172,3 +178,17 @@ def _reason_not_to_change(view: ClusterView, host: HostView) -> str:
     if not begun and host.name not in view.cluster.ready_control_plane:
         return "its API server"
     return reason_not_to_disrupt(view, host, TRUST.stops)
+
+
+def _begun(view: ClusterView, state: StateRecord) -> StateRecord:
+    request = requested(view, ROTATE_AUTHORITIES_ANNOTATION)
+    if not request:  # it was recorded before a crash
+        return state
+    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=RotationRecord(request, running=True))
+
+
+def _continued(view: ClusterView, state: StateRecord) -> StateRecord:
+    """The replacement on record serves the request, and ends the former CAs if the request asks for that."""
+    request = view.annotations[ROTATE_AUTHORITIES_ANNOTATION]
+    retire = state.rotation.retire or view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == request
+    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=replace(state.rotation, retire=retire))

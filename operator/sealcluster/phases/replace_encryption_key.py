@@ -10,16 +10,20 @@ import re
 from dataclasses import replace
 
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
+from sealcluster.api.conditions import Reason
 from sealcluster.core.images import version_numbers
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.requests import with_served
 from sealcluster.core.state import EncryptionRecord
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.pki.encryption import key_names, with_first_key, with_key
 from sealcluster.render.kubeadm.hardening import RELOAD_SINCE
 from sealcluster.rules.drift_repair import REWRITE_JOB
 from sealcluster.rules.encryption import outdated_encryption
 from sealcluster.rules.join import may_be_joining
+from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 
 ADD = ActionType("add", "add a new key")
 USE = ActionType("use", "encrypt with the new key")
@@ -38,20 +42,17 @@ class ReplaceEncryptionKey(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """The next step."""
-        record, request = view.state.encryption, view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, "")
-        asked = request not in ("", record.request)
-        if not view.initialized or view.pki is None or not (record.key or asked):
+        if not view.initialized or view.pki is None:
             return PhasePlan()
+        record = view.state.encryption
+        if not record.key and not requested(view, ROTATE_ENCRYPTION_KEY_ANNOTATION):
+            why = refused_for_good(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)
+            return PhasePlan(problems=(self._problem(why, ask_again(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)),) if why else ())
         names = key_names(view.pki.encryption) if view.pki.encryption else ()
-        if why_not := _why_not(view, names):
+        if why := _why_not(view, names):
             remedy = f"replace it by hand (docs/operations.md), or remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
-            return PhasePlan(
-                problems=(
-                    Problem(
-                        "PKIInvalid", f"replacing the key that encrypts Secrets: {why_not}", phase=self.name, remedy=remedy, cluster=True
-                    ),
-                )
-            )
+            actions = () if record.key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why)
+            return PhasePlan(actions, (self._problem(why, remedy),))
         if record.key not in names:
             return self._step(0, ADD, "it was requested", view.unhealthy)
         waiting_for = next((f"the API server on {h.name} to load the keys" for h in view.joined_control_plane if not _loaded(view, h)), "")
@@ -59,6 +60,10 @@ class ReplaceEncryptionKey(Phase):
             joining = next((f"{h.name} to join" for h in view.control_plane if may_be_joining(view, h)), "")
             return self._step(1, USE, "every API server can read with it", waiting_for or joining)
         return self._step(2, ENCRYPT, "former keys have encrypted them", waiting_for)
+
+    def _problem(self, why: str, remedy: str) -> Problem:
+        text = f"replacing the key that encrypts Secrets: {why}"
+        return Problem(Reason.PKI_INVALID, text, phase=self.name, remedy=remedy, cluster=True)
 
     def _step(self, done: int, kind: ActionType, why: str, waiting_for: str) -> PhasePlan:
         return PhasePlan((Action(self.name, kind, why=why, waiting_for=waiting_for),), done=done, total=3)
@@ -68,11 +73,15 @@ class ReplaceEncryptionKey(Phase):
         executor, record = context.executor, view.state.encryption
         assert view.pki is not None
         stored = view.pki.encryption
-        if action.type is ADD:
+        if action.type is REFUSE:
+            await record_refusal(context, view, ROTATE_ENCRYPTION_KEY_ANNOTATION, action.why)
+        elif action.type is ADD:
             if not record.key:
                 request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, "")
                 record = EncryptionRecord(request, _next_name(key_names(stored)))
-                await executor.update_state(lambda state: replace(state, encryption=record))
+                await executor.update_state(
+                    lambda state: replace(with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request), encryption=record)
+                )
             await executor.replace_encryption(stored, with_key(stored, record.key, context.certs.encryption_key()))
         elif action.type is USE:
             await executor.replace_encryption(stored, with_first_key(stored, record.key))

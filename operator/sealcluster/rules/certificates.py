@@ -83,7 +83,7 @@ def distrustful(view: ClusterView) -> tuple[HostView, ...]:
 def retiring(view: ClusterView) -> bool:
     """True from a person's word that the former CAs may end until they are dropped."""
     rotation = view.state.rotation
-    asked = not rotation.running or view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == rotation.request
+    asked = not rotation.running or rotation.retire or view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == rotation.request
     return view.pki is not None and asked and rotating(view.pki)
 
 

@@ -11,6 +11,7 @@ from sealcluster.core.updates import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import outdated_encryption
+from sealcluster.rules.etcd_restore import must_resume
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries
 from sealcluster.rules.names import digest_of
 from sealcluster.rules.rootfs_files import rootfs_files
@@ -76,6 +77,8 @@ def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
 def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Static pods of the control plane whose files are missing. While etcd is being restored, that is no drift."""
     if view.state.restore.running or host.facts is None or not host.is_control_plane or not view.joined(host):
+        return ()
+    if must_resume(view, host):
         return ()
     return tuple(m for m in CONTROL_PLANE if m not in host.facts.manifests)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.digest import digest
 from sealcluster.core.plan import ActionType, action_key
+from sealcluster.core.requests import is_served
 from sealcluster.core.updates import RETURNED
 from sealcluster.core.view import INITIALIZED, JOINED, MAX_SKEW, ClusterView, HostView
 from sealcluster.rules.generations import keys_digest
@@ -61,7 +62,9 @@ def _member_for(view: ClusterView, host: HostView) -> float:
 def open_request(view: ClusterView, host: HostView) -> str:
     """Digest of a request that this host has not served yet; empty: none."""
     request = view.annotations.get(SNAPSHOT_ANNOTATION, "")
-    return digest(request) if request and not host.done(REQUESTED_JOB, digest(request)) else ""
+    if not request or (request != view.state.snapshot_request and is_served(view.state, SNAPSHOT_ANNOTATION, request)):
+        return ""
+    return "" if host.done(REQUESTED_JOB, digest(request)) else digest(request)
 
 
 def unsaved_keys(view: ClusterView) -> str:

@@ -6,6 +6,8 @@ from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.facts import EtcdMember
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
+from sealcluster.core.requests import is_served, unused_value, with_served
+from sealcluster.core.state import StateRecord
 from sealcluster.core.view import INITIALIZED, JOINED, ClusterView, HostView
 
 REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}", Stops.MEMBER)
@@ -22,8 +24,22 @@ SHOWN = 10
 
 def _acknowledgements(view: ClusterView) -> list[tuple[str, str]]:
     """Host names and machine IDs in the annotation."""
-    pairs = (p.strip().partition("=") for p in view.annotations.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(",") if p.strip())
+    pairs = (text.partition("@")[0].partition("=") for text in _open_acknowledgements(view))
     return [(name, machine) for name, _, machine in pairs]
+
+
+def _open_acknowledgements(view: ClusterView) -> list[str]:
+    """Parts of the annotation that have not released a host yet. A machine that has joined again is not lost."""
+    texts = (text.strip() for text in view.annotations.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(","))
+    return [text for text in texts if text and not is_served(view.state, ACKNOWLEDGE_LOST_ANNOTATION, text)]
+
+
+def released(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
+    """The record without this host, in which the acknowledgements of its loss are served."""
+    for text in _open_acknowledgements(view):
+        if text.partition("=")[0] == name:
+            state = with_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)
+    return state.without_host(name).with_released(name)
 
 
 def acknowledged(view: ClusterView, host: HostView) -> bool:
@@ -36,7 +52,7 @@ def ineffective_acknowledgement(name: str, machine: str, recorded: str, *, stays
 
     `recorded`: machine ID on record; empty: unknown. `stays`: the host does not have to leave the cluster.
     """
-    if recorded and machine != recorded:
+    if recorded and machine.partition("@")[0] != recorded:
         return (
             f"the machine ID of {name} is {recorded}, not {machine or 'empty'}",
             f"if that machine is lost for good, use {name}={recorded}",
@@ -118,7 +134,8 @@ def lost(view: ClusterView, host: HostView, phase: str) -> Problem:
 def acknowledge(view: ClusterView, *hosts: HostView) -> str:
     """The command that acknowledges the loss of hosts. It keeps earlier acknowledgements of hosts that are not released yet."""
     named = [h for h in view.hosts.values() if h in hosts or acknowledged(view, h)]
-    value = ",".join(f"{h.name}={h.entry.machine_id if h.entry else '?'}" for h in named)
+    pairs = (f"{h.name}={h.entry.machine_id if h.entry else '?'}" for h in named)
+    value = ",".join(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, pair) for pair in pairs)
     return f"kubectl annotate sealcluster {view.name} {ACKNOWLEDGE_LOST_ANNOTATION}={value} -n {view.namespace} --overwrite"
 
 

@@ -12,6 +12,7 @@ from sealcluster.api.schedule import starts, time_zone
 from sealcluster.core.digest import digest
 from sealcluster.core.images import Revision, version_numbers
 from sealcluster.core.plan import Problem
+from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.kubernetes_versions import snapshot_from
 from sealcluster.rules.operating_system import task_text
@@ -59,9 +60,7 @@ def missing_restore(view: ClusterView, phase: str) -> Problem:
         f"the control plane runs {running} and returns to {view.version} only with a restore of etcd: everything that was written to the cluster's API "
         f"since {since} would be lost"
     )
-    request = f"{host}/{snapshot.revision}"
-    if request == view.state.restore.request:  # the same value is never carried out twice
-        request += "@again"
+    request = unused_value(view.state, RESTORE_ANNOTATION, f"{host}/{snapshot.revision}")
     command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {RESTORE_ANNOTATION}={request}"
     remedy = f"to restore it: {command}; to lose nothing, set spec.images to an image of {running} or newer"
     return Problem(Reason.AWAITING_RESTORE, text, phase=phase, remedy=remedy, cluster=True)

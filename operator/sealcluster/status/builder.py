@@ -41,6 +41,7 @@ from sealcluster.rules.rollout_gate import plan_digest
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
 from sealcluster.status.report import Report, as_reason
+from sealcluster.status.requests import requests
 from sealcluster.status.timeline import advance
 
 SHORT = 256
@@ -81,6 +82,7 @@ def make_status(
         snapshots=_snapshots(report),
         backups=_backups(report.view.backups),
         backup_signing_key=public_key(view.pki) if view.pki is not None and view.spec.etcd.backup is not None else None,
+        requests=requests(view) or None,
         clusterfile=_clusterfile(report) or before.clusterfile,
         last_handled_retry_at=_retry(view.annotations.get(RETRY_ANNOTATION)),
     )

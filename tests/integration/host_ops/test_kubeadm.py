@@ -48,20 +48,26 @@ async def test_init_never_starts_without_the_snapshot_that_etcd_has_to_start_fro
     assert not m1.file("/given").exists()
 
 
-# Stands for the container in which etcdutl restores the snapshot.
+# Stands for the container in which etcdutl restores the snapshot. containerd knows its image only by the ID, as behind an image service.
 ETCDUTL = """#!/bin/sh
 case $1 in
-runp | create) echo 1 ;;
-start) mkdir -p @DATA@/rebuilding/member/snap @DATA@/rebuilding/member/wal && echo log >@DATA@/rebuilding/member/wal/0.wal ;;
+runp) echo 1 ;;
+inspecti) echo sha256:e7cd ;;
+create) grep -q '"image": "sha256:e7cd"' "$3" && cp "$3" @DATA@/../container && echo 1 ;;
+start)
+	grep -q -F '"command": ["@PROGRAM@"]' @DATA@/../container || { echo 'executable file not found in $PATH' >&2; exit 1; }
+	mkdir -p @DATA@/rebuilding/member/snap @DATA@/rebuilding/member/wal && echo log >@DATA@/rebuilding/member/wal/0.wal ;;
 ps) echo 1 ;;
 inspect) echo '"exitCode": 0' ;;
 esac
 """
 
 
-@pytest.mark.parametrize("wal", ["", "/var/lib/etcd/member/wal", "/var/lib/etcd/wal"])
-async def test_init_from_a_snapshot_puts_etcd_s_log_where_etcd_looks_for_it(m1, kubeadm, wal):
-    m1.box.tool("crictl", ETCDUTL.replace("@DATA@", str(m1.file("/var/lib/etcd"))))
+@pytest.mark.parametrize(
+    ("wal", "program"), [("", "etcdutl"), ("/var/lib/etcd/member/wal", "etcdctl"), ("/var/lib/etcd/wal", "etcdctl-3.5.21")]
+)
+async def test_init_from_a_snapshot_puts_etcd_s_log_where_etcd_looks_for_it(m1, kubeadm, wal, program):
+    m1.box.tool("crictl", ETCDUTL.replace("@PROGRAM@", program).replace("@DATA@", str(m1.file("/var/lib/etcd"))))
     local = {"local": {"dataDir": "/var/lib/etcd", "extraArgs": [{"name": "wal-dir", "value": wal}] if wal else []}}
     config = dump([{"kind": "ClusterConfiguration", "etcd": local}]).encode()
     await done(m1, KubeadmInit(config, snapshot=blob(m1, b"snapshot"), member=("m1", "https://10.0.0.1:2380")))

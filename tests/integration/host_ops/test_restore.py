@@ -1,5 +1,6 @@
 """Two hosts with a real etcd go back to a snapshot. A stand-in for the kubelet starts what the manifests say."""
 
+import json
 import os
 import shutil
 import signal
@@ -7,14 +8,23 @@ import socket
 import subprocess
 import threading
 import time
+from dataclasses import replace
 
 import pytest
 
-from sealab.gobuild import binaries
-from sealcluster.core.ops import EtcdMember, RestoreSnapshot, StartEtcdMember, StopControlPlane, TakeSnapshot
+from sealab.gobuild import binaries, binary
+from sealcluster.core.ops import (
+    EtcdMember,
+    PrepareRestore,
+    RestoreSnapshot,
+    ResumeControlPlane,
+    StartEtcdMember,
+    StopControlPlane,
+    TakeSnapshot,
+)
 from sealcluster.core.ports import FactsQuery
-from sshkit.machine import machine
-from sshkit.ops import done
+from sshkit.machine import OURS, job, machine
+from sshkit.ops import do, done
 from sshkit.sandbox import wait_for
 
 OTHERS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
@@ -168,6 +178,7 @@ async def test_two_hosts_go_back_to_a_snapshot(pair):
     left = m1.made.box.state / "restore/emptied"  # by a crash at the very end of an earlier restore
     left.parent.mkdir()
     left.touch()
+    await done(m2.made, PrepareRestore(size=1 << 20))
     for host in pair:
         for _ in range(2):
             await done(host.made, StopControlPlane())
@@ -203,3 +214,100 @@ async def test_two_hosts_go_back_to_a_snapshot(pair):
     assert facts.static_pods["etcd.yaml"].actual == facts.static_pods["etcd.yaml"].written, "no drift"
     header = m2.ask("get", "kept", "-w", "json").stdout
     assert int(header.partition('"revision":')[2].partition(",")[0]) > 1_000_000_000, "watchers must notice"
+
+
+WITHOUT_BUMP = """#!/bin/sh
+case $* in *--bump-revision*) echo 'Error: unknown flag: --bump-revision' >&2; exit 1 ;; esac
+exec @REAL@ "$@"
+"""
+
+
+@pytest.fixture
+async def alone(tmp_path):
+    """One host whose etcd has a key `kept` in a snapshot that is about to be taken."""
+    with machine(tmp_path / "1") as made:
+        host = Host(made, "m1", binaries(["etcd", "etcdctl", "etcdutl"]))
+        host.start(f"m1={host.peer}", "")
+        try:
+            wait_for(host.healthy, "etcd to answer", 60)
+            host.ask("put", "kept", "yes")
+            yield host
+        finally:
+            host.stop("")
+            await made.close()
+
+
+async def take(host):
+    await done(host.made, TakeSnapshot("v1.34.1", 5))
+    return (await host.made.port_.facts(FactsQuery())).snapshots[0].revision
+
+
+async def step(host, request, op):
+    """Run the operation as a step of this restore."""
+    host.made.attempt += 1
+    return await host.made.port_.run(replace(job(op, type(op).__name__), digest=request * 64), host.made.attempt, OURS)
+
+
+async def restore(host, request, revision):
+    for op in (PrepareRestore(revision), StopControlPlane(), RestoreSnapshot(revision)):
+        result = await step(host, request, op)
+        assert result.rc == 0, result.log
+    wait_for(host.healthy, "the restored etcd to answer", 60)
+
+
+def revision_now(host):
+    return json.loads(host.ask("get", "kept", "-w", "json").stdout)["header"]["revision"]
+
+
+@pytest.mark.parametrize("image", ["with etcdutl", "3.6.4-0", "before 3.5.10"])
+async def test_every_restore_ends_above_all_revisions_and_keeps_the_data_from_before(alone, image):
+    tools = alone.made.file("/proc/4711/root/usr/local/bin")
+    if image != "with etcdutl":
+        (tools / "etcdutl").unlink()
+        old, file = binary("etcdctl", "v3.5.21"), tools / "etcdctl-3.5.21"
+        file.write_text(f'#!/bin/sh\nexec {old} "$@"\n' if image == "3.6.4-0" else WITHOUT_BUMP.replace("@REAL@", str(old)))
+        file.chmod(0o755)
+    alone.ask("compact", "--physical", str(revision_now(alone)))
+    earlier = await take(alone)
+    alone.ask("put", "later", "yes")
+    later = await take(alone)
+    for request, revision, value in (("a", later, "yes"), ("b", earlier, "")):
+        alone.ask("put", "lost", "yes")
+        seen = revision_now(alone)
+        await restore(alone, request, revision)
+        assert revision_now(alone) > seen
+        assert (alone.value("kept"), alone.value("later"), alone.value("lost")) == ("yes", value, "")
+    kept = sorted(path.name for path in alone.made.file("/var/lib/etcd").iterdir())
+    assert kept == ["member", "member.before-restore", "member.before-restore.2"]
+    again = await step(alone, "a", PrepareRestore(later))
+    assert (again.rc, "carried out before" in again.log) == (65, True)
+
+
+async def test_a_restore_that_was_prepared_can_be_aborted_and_needs_its_snapshot_no_more(alone):
+    revision = await take(alone)
+    alone.ask("put", "later", "yes")
+    for op in (PrepareRestore(revision), StopControlPlane(), ResumeControlPlane(), ResumeControlPlane()):
+        assert (await step(alone, "a", op)).rc == 0
+    wait_for(lambda: alone.value("later") == "yes", "etcd to answer with its old data", 60)
+    assert alone.manifests() == {"etcd", *OTHERS}
+    assert [path.name for path in alone.made.file("/var/lib/etcd").iterdir()] == ["member"]
+
+    assert (await step(alone, "b", PrepareRestore(revision))).rc == 0
+    os.truncate(alone.made.box.state / "snapshots/1.db", 8192)
+    for op in (StopControlPlane(), RestoreSnapshot(revision)):
+        assert (await step(alone, "b", op)).rc == 0
+    wait_for(alone.healthy, "the restored etcd to answer", 60)
+    assert (alone.value("kept"), alone.value("later")) == ("yes", "")
+
+
+async def test_a_damaged_snapshot_is_found_while_etcd_runs(alone):
+    revision = await take(alone)
+    with (alone.made.box.state / "snapshots/1.db").open("r+b") as file:
+        file.seek(-1, os.SEEK_END)
+        last = file.read(1)
+        file.seek(-1, os.SEEK_END)
+        file.write(bytes([last[0] ^ 1]))
+    failed = await do(alone.made, PrepareRestore(revision))
+    assert (failed.rc, "expected sha256" in failed.log) == (1, True), failed.log
+    assert alone.healthy()
+    assert not alone.made.file("/var/lib/etcd/rebuilding").exists()

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import expiry
-from simulator.model.etcd import Member
+from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
 from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.network import ADDRESS_PORT, Network
@@ -63,6 +63,15 @@ class ControlPlanes:
         data = machine.files.text(ETCD_DATA)
         return data.partition("/")[2] or None
 
+    def etcd_of(self, machine: Machine, kube: ModelKube) -> EtcdCluster:
+        """The etcd cluster whose data are on this machine; without any, the present one."""
+        cluster_id = machine.files.text(ETCD_DATA).partition("/")[0] if kube.former_etcd else ""
+        return next((etcd for etcd in kube.former_etcd if etcd.id == cluster_id != kube.etcd.id), kube.etcd)
+
+    def serving_etcd(self, kube: ModelKube) -> list[str]:
+        """IDs of the etcd clusters that have a quorum now. More than one is a split brain."""
+        return [etcd.id for etcd in (*kube.former_etcd, kube.etcd) if etcd.quorum()]
+
     def etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         """True if this member runs on this machine with its own data."""
         valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
@@ -70,15 +79,16 @@ class ControlPlanes:
 
     def etcd_healthy(self, machine: Machine, kube: ModelKube, now: float) -> bool:
         """True if the member on this machine answers reads that need a quorum."""
-        member = kube.etcd.members.get(self.member_of(machine) or "")
+        etcd = self.etcd_of(machine, kube)
+        member = etcd.members.get(self.member_of(machine) or "")
         if member is None or not self.etcd_runs(machine, member, now):
             return False
-        if member.learner or not kube.etcd.quorum():
+        if member.learner or not etcd.quorum():
             return False
-        return self._reaches_majority(machine, kube, now)
+        return self._reaches_majority(machine, etcd, now)
 
-    def _reaches_majority(self, machine: Machine, kube: ModelKube, now: float) -> bool:
-        voters = kube.etcd.voters()
+    def _reaches_majority(self, machine: Machine, etcd: EtcdCluster, now: float) -> bool:
+        voters = etcd.voters()
         seen = 0
         for voter in voters:
             other = self.network.named.get(voter.machine)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import Any
 
 from sealcluster.core.facts import EtcdMember as MemberFacts
 
@@ -37,6 +38,10 @@ class EtcdCluster:
     """True while etcd is out of space (NOSPACE): it answers, but refuses writes."""
     leader: str = ""
     """ID of the member that led last."""
+    version: tuple[int, ...] = ()
+    """Major and minor version of its first member, if a restore has made it. Older members cannot join."""
+    content: dict[str, Any] | None = None
+    """What it held when a restore replaced it; None while it is the cluster's etcd."""
     _made: int = 0
 
     def voters(self) -> list[Member]:

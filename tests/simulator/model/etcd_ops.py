@@ -4,17 +4,30 @@ from __future__ import annotations
 
 import copy
 import hashlib
+import re
+from typing import Any
 
 from sealcluster.core.facts import Snapshot
-from sealcluster.core.ops import RestoreSnapshot, StartEtcdMember, StopControlPlane, TakeSnapshot
+from sealcluster.core.images import version_numbers
+from sealcluster.core.ops import (
+    PrepareRestore,
+    RefreshConfiguration,
+    RestoreSnapshot,
+    ResumeControlPlane,
+    StartEtcdMember,
+    StopControlPlane,
+    TakeSnapshot,
+)
 from simulator.fake_store import content_of
+from simulator.model import configs
+from simulator.model.content_ops import read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
 from simulator.model.etcd import EtcdCluster
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 
 WRITES_PER_SECOND = 10
-CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "settings", "writes")
+CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "settings", "writes", "encrypted_at")
 """Attributes of a cluster that are in its etcd."""
 
 
@@ -28,7 +41,7 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     if machine.files.full:
         raise Failed(73, "taking a snapshot of etcd: a tenth of the disk must stay free for etcd")
     taken = run.now
-    content = {name: copy.deepcopy(getattr(kube, name)) for name in CONTENT}
+    content = copy.deepcopy(planes.etcd_of(machine, kube).content or {name: getattr(kube, name) for name in CONTENT})
     await run.spend(1.0)
     if machine.damages_snapshots:
         raise Failed(1, "taking a snapshot of etcd: the snapshot is damaged: database is invalid")
@@ -61,32 +74,65 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
     await run.spend(0.2)
 
 
-@simulates(RestoreSnapshot, seconds=(1.0, 60.0))
+@simulates(PrepareRestore, seconds=(1.0, 60.0))
+async def prepare_restore(run: Execution, op: PrepareRestore) -> None:
+    """Check the machine. With the snapshot, build the new data."""
+    machine, doing = run.machine, "preparing the restore of etcd"
+    if not machine.units.active("containerd"):
+        raise Failed(69, f"{doing}: the container runtime does not answer; containerd must run")
+    if machine.files.full:
+        raise Failed(73, f"{doing}: it needs 129 MiB in /var/lib/etcd")
+    await run.spend(0.05 if op.revision is None else 1.0)
+    if op.revision is not None:
+        if run.job.digest in machine.restores:
+            raise Failed(65, f"{doing}: this very request was carried out before")
+        machine.prepared = run.job.digest, _read_snapshot(run, op.revision)
+
+
+def _read_snapshot(run: Execution, revision: int) -> dict[str, Any]:
+    content = run.machine.snapshot_contents.get(revision)
+    if content is None or all(snapshot.revision != revision for snapshot in run.machine.snapshots):
+        raise Failed(66, f"restoring the snapshot with revision {revision}: this host has no such snapshot")
+    return content
+
+
+@simulates(ResumeControlPlane, seconds=(0.2, 2.0))
+async def resume_control_plane(run: Execution, _op: ResumeControlPlane) -> None:
+    """Put the manifests back."""
+    await run.spend(1.0)
+    run.machine.prepared = None
+    _start_pods(run)
+
+
+@simulates(RestoreSnapshot, seconds=(1.0, 20.0))
 async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     """Make a new etcd cluster with one member. It is a violation if another member of the old one still runs."""
     machine, planes = run.machine, run.world.control_planes
     kube = planes.of(machine)
-    content = machine.snapshot_contents.get(op.revision)
-    if kube is None or content is None:
-        raise Failed(66, f"restoring the snapshot with revision {op.revision}: this host has no such snapshot")
+    assert kube is not None
     await run.spend(1.0)
-    old = [m.name for m in kube.etcd.members.values() if run.world.control_planes.etcd_runs(run.world.machine(m.machine), m, run.now)]
-    if machine.aside:
-        if old:
-            run.world.violate(f"{machine.name}: etcd is restored while it runs on {', '.join(old)}")
-        own = kube.etcd.members.get(planes.member_of(machine) or "")
-        for name, value in content.items():
-            setattr(kube, name, copy.deepcopy(value))
-        kube.etcd = EtcdCluster(hashlib.sha256(run.job.digest.encode()).hexdigest()[:16], kube.etcd.alive)
-        name = own.name if own is not None else machine.owner.name if machine.owner else ""
-        member = kube.etcd.found(name, f"https://{machine.address}:2380", machine.name)
-        machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
+    if not machine.aside:
+        return
+    restore, content = machine.prepared or ("", {})
+    if restore != run.job.digest:
+        content = _read_snapshot(run, op.revision)
+    if old := [m.name for m in kube.etcd.members.values() if planes.etcd_runs(run.world.machine(m.machine), m, run.now)]:
+        run.world.violate(f"{machine.name}: etcd is restored while it runs on {', '.join(old)}")
+    kube.etcd.content = {name: getattr(kube, name) for name in CONTENT}
+    kube.former_etcd.append(kube.etcd)
+    for name, value in content.items():
+        setattr(kube, name, copy.deepcopy(value))
+    cluster_id = hashlib.sha256(run.job.digest.encode()).hexdigest()[:16]
+    kube.etcd = EtcdCluster(cluster_id, kube.etcd.alive, version=_minor(_image_in(machine.aside["etcd.yaml"])))
+    member = kube.etcd.found(machine.owner.name if machine.owner else "", f"https://{machine.address}:2380", machine.name)
+    machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
+    machine.prepared, machine.restores = None, machine.restores | {run.job.digest}
     _start_pods(run)
 
 
 @simulates(StartEtcdMember, seconds=(0.2, 2.0))
 async def start_member(run: Execution, op: StartEtcdMember) -> None:
-    """Start etcd as a new member."""
+    """Start etcd as a new member. Each minor version of Kubernetes has another one of etcd here."""
     machine = run.machine
     kube = run.world.control_planes.of(machine)
     url = f"https://{machine.address}:2380"
@@ -96,11 +142,43 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
     member = known[url]
     await run.spend(1.0)
     if machine.aside:
+        image = max(_image_in(machine.aside["etcd.yaml"]), op.image, key=_minor)
+        if _minor(image) < kube.etcd.version:
+            run.world.violate(f"{machine.name}: {image} cannot join an etcd cluster of a newer version")
         machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-        machine.aside["etcd.yaml"] = machine.manifest_copies["etcd.yaml"] = f"# cluster {kube.etcd.id}\n".encode()
+        manifest = f"# cluster {kube.etcd.id}\n    image: {image}\n".encode()
+        machine.aside["etcd.yaml"] = machine.manifest_copies["etcd.yaml"] = manifest
         machine.healthy_manifests.pop("etcd.yaml", None)
         member.name, member.started = machine.owner.name if machine.owner else "", True
     _start_pods(run)
+
+
+@simulates(RefreshConfiguration, seconds=(1.0, 10.0))
+async def refresh_configuration(run: Execution, op: RefreshConfiguration) -> None:
+    """Write kubeadm's configuration into the cluster."""
+    machine, planes = run.machine, run.world.control_planes
+    kube = planes.of(machine)
+    read_parts(run, op.parts)
+    await run.spend(1.0)
+    if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
+        raise Failed(1, "reading the ConfigMap cluster-info: the API server does not answer")
+    kube.version = op.version
+    if op.config:
+        if op.node not in kube.nodes:
+            raise Failed(1, f'error execution phase upload-config/kubelet: nodes "{op.node}" not found')
+        kube.settings = op.config.decode()
+        kube.version = configs.read_init(op.config, machine.hostname, machine.address).version
+    for part in op.parts:
+        machine.store.pop(part, None)
+
+
+def _image_in(manifest: bytes) -> str:
+    found = re.search(r"image: (\S+)", manifest.decode())
+    return found[1] if found else ""
+
+
+def _minor(image: str) -> tuple[int, ...]:
+    return version_numbers(image.rpartition(":")[2])[:2]
 
 
 def _start_pods(run: Execution) -> None:

@@ -33,7 +33,18 @@ BYTES_PER_SECOND = 100 << 20
 INDEPENDENT = frozenset({"OfferParts", "GenerateCSRs", "InstallCertificates", "RestartPods", "TakeSnapshot"})
 """Operations that use no shared files. They may run next to others."""
 EXCLUSIVE = frozenset(
-    {"KubeadmInit", "KubeadmJoin", "KubeadmReset", "CleanHost", "Claim", "StopControlPlane", "RestoreSnapshot", "StartEtcdMember", "Reboot"}
+    {
+        "KubeadmInit",
+        "KubeadmJoin",
+        "KubeadmReset",
+        "CleanHost",
+        "Claim",
+        "StopControlPlane",
+        "ResumeControlPlane",
+        "RestoreSnapshot",
+        "StartEtcdMember",
+        "Reboot",
+    }
 )
 """Operations next to which no other may run."""
 

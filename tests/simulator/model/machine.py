@@ -164,6 +164,10 @@ class Machine:
     """What the cluster's API had, by the revision of the snapshot."""
     aside: dict[str, bytes] = field(default_factory=dict)
     """Manifests of the control plane that a restore of etcd keeps aside."""
+    prepared: tuple[str, dict[str, Any]] | None = None
+    """Digest of a restore, and the content of the new data that wait for it."""
+    restores: frozenset[str] = frozenset()
+    """Digests of the restores that have replaced the data with a snapshot of this machine."""
     damages_snapshots: bool = False
     """True: every new snapshot is damaged, as by a broken disk."""
     hosts_copy: tuple[tuple[str, str], ...] | None = None
@@ -280,7 +284,7 @@ class Machine:
         self.journal.clear()
         self.unflushed.clear()
         self.owner, self.fence, self.generation = None, 0, None
-        self.snapshots, self.aside = (), {}
+        self.snapshots, self.aside, self.prepared, self.restores = (), {}, None, frozenset()
         self.offers = self.firewall_rules = None
         self.era += 1
 

@@ -123,10 +123,11 @@ def _etcd(world: ModelWorld, machine: Machine, now: float) -> EtcdFacts | None:
     member_id = world.control_planes.member_of(machine)
     if kube is None or member_id is None:
         return None
-    member = kube.etcd.members.get(member_id)
+    etcd = world.control_planes.etcd_of(machine, kube)
+    member = etcd.members.get(member_id)
     if member is None or not world.control_planes.etcd_runs(machine, member, now):
         return None
     healthy = world.control_planes.etcd_healthy(machine, kube, now)
     return EtcdFacts(
-        kube.etcd.id, member_id, healthy and not kube.etcd.alarm, kube.etcd.member_list() if healthy else ()
+        etcd.id, member_id, healthy and not etcd.alarm, etcd.member_list() if healthy else ()
     )  # reading the member list needs the quorum

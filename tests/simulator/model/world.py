@@ -79,6 +79,8 @@ class ModelWorld:
         """Create a cluster, as `kubeadm init` does."""
         number = len(self.control_planes.by_ca) + self.ledger.init_starts[owner]
         kube = ModelKube(owner, ca, domain, port, version, EtcdCluster(f"{self.seed & 0xFFFF:08x}{number:08x}", self._member_alive))
+        if (before := self.control_planes.by_ca.get(ca)) is not None:
+            kube.former_etcd = [*before.former_etcd, before.etcd]
         self.control_planes.by_ca[ca] = kube
         return kube
 

@@ -57,3 +57,25 @@ def test_after_a_lost_quorum_the_printed_command_restores_the_cluster(cli, tmp_p
     command = re.search(r"sealcluster (restore default --snapshot default-m1/\d+ --acknowledge-lost \S+)", stopped.err)
     done = cli(*command[1].split(), "--yes")
     assert (done.code, "default is ready: 1 node" in done.err) == (0, True)
+
+
+@pytest.mark.thorough
+def test_a_restore_is_aborted_only_on_request_and_only_before_data_are_replaced(cli):
+    machine = cli.machines("a")["a"]
+    assert cli.run().code == 0
+    snapshot = json.loads(cli("snapshots", "--take", "-o", "json").out)["snapshots"][0]["name"]
+    for words in ((), ("--abort", "--snapshot", snapshot)):
+        wrong = cli("restore", *words)
+        assert (wrong.code, "pass either --snapshot or --abort" in wrong.err) == (2, True)
+
+    def interrupt(reached):
+        cli("restore", "--snapshot", snapshot, "--yes", "--timeout", "5s")
+        while not reached():
+            assert cli("retry", "--timeout", "5s").code == 1
+
+    interrupt(lambda: machine.aside)
+    assert cli("restore", "--abort").code == 0
+    assert not machine.restores
+    interrupt(lambda: machine.restores)
+    assert "it may have replaced etcd's data already" in cli("restore", "--abort").err
+    assert cli("retry").code == 0

@@ -124,7 +124,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.ETCD_HEALTHY,
         TRANSIENT,
         "etcd cannot be restored from the requested snapshot, or a step of the restore failed.",
-        "Read the message. A restore that has begun goes on once the cause is gone.",
+        "Read the message. A restore that has begun goes on once the cause is gone. A refused request waits for ten minutes, then it needs a new value.",
     ),
     Reason.SNAPSHOT_FAILED: housekeeping(
         "A snapshot of etcd could not be taken, or it could not be restored on trial. Older snapshots stay.",

@@ -13,7 +13,7 @@ from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
 from sealcluster.cli.reconcile import converge_annotated
-from sealcluster.core.state import RotationRecord
+from sealcluster.core.requests import UNLESS_RUNNING
 from sealcluster.status.conditions import moment, timestamp
 
 REFUSED = "API servers will refuse every kubeconfig that was copied before its certificate authorities were replaced"
@@ -35,11 +35,9 @@ def rotate_authorities(
     The former ones stay accepted, so that people and tools can get the new kubeconfig. To end that, run the command again with --retire.
     """
     context = make_context(ctx, common)
+    wanted = _annotations(context, retire=retire)
     if managed_cluster.is_selected(context, management, cluster):
-        name, annotations = managed_cluster.read_annotations(context, management, cluster)
-        request = annotations.get(ROTATE_AUTHORITIES_ANNOTATION, "")
-        running = bool(request) and annotations.get(RETIRE_AUTHORITIES_ANNOTATION) != request
-        wanted = _annotations(context, RotationRecord(request, running), retire=retire)
+        name, _ = managed_cluster.read_annotations(context, management, cluster)
         if retire:
             confirm("retire the former certificate authorities of", name, REFUSED, yes=yes)
         where = managed_cluster.annotate(context, management, name, wanted, wait.lost_hosts)
@@ -49,14 +47,12 @@ def rotate_authorities(
         return
     records = context.records(cluster)
     records.require_applied()
-    state, _ = context.environment.run(records.management.load_state())
-    wanted = _annotations(context, state.rotation if state is not None else RotationRecord(), retire=retire)
     if retire:
         confirm("retire the former certificate authorities of", records.name, REFUSED, yes=yes)
     converge_annotated(context, "rotate-authorities", records, wanted, wait)
 
 
-def _annotations(context: Context, rotation: RotationRecord, *, retire: bool) -> dict[str, str]:
-    """A rotation that has begun is continued. Otherwise, a new one begins."""
-    request = rotation.request if rotation.running else timestamp(moment(context.environment.now()))
+def _annotations(context: Context, *, retire: bool) -> dict[str, str]:
+    """Only the state record tells whether a replacement is under way: annotations may be missing, or older than it."""
+    request = timestamp(moment(context.environment.now())) + UNLESS_RUNNING
     return {ROTATE_AUTHORITIES_ANNOTATION: request, **({RETIRE_AUTHORITIES_ANNOTATION: request} if retire else {})}

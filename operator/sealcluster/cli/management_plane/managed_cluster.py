@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from sealcluster.api import RESTORE_ANNOTATION, RETRY_ANNOTATION, Host, SealClusterStatus
+from sealcluster.api import RETRY_ANNOTATION, Host, RequestState, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import default_kubeconfigs, read_kubeconfig
@@ -177,7 +177,7 @@ def annotate(
         body = await _object(client, namespace, cluster)
         name, wanted = str(body["metadata"]["name"]), dict(annotations)
         if lost:
-            _check_lost_hosts(body, lost, restoring=RESTORE_ANNOTATION in annotations)
+            _check_lost_hosts(body, lost)
             wanted |= acknowledge(body["metadata"].get("annotations") or {}, lost)
         await client.patch(SEALCLUSTERS, name, {"metadata": {"annotations": wanted}}, namespace)
         return f"{namespace}/{name}"
@@ -192,9 +192,12 @@ def read_annotations(context: Context, management: ManagementOptions, cluster: s
 
 
 def unfinished_request(context: Context, management: ManagementOptions, cluster: str | None, annotation: str, phase: str) -> str:
-    """Returns the value of an annotation that asks for something once, if the operator's plan still has steps of that phase; else an empty text."""
+    """Returns the value of an annotation with which the operator has begun something that is not finished; else an empty text."""
     body = _read(context, management, cluster)
-    plan = _view(body).status.plan
+    status = _view(body).status
+    if status.requests is not None:  # Git may have put an older value back
+        return next((r.value for r in status.requests if r.annotation == annotation and r.state == RequestState.RUNNING), "")
+    plan = status.plan  # an operator of an earlier release
     unfinished = plan is not None and any(step.phase == phase for step in plan.steps)
     return str((body["metadata"].get("annotations") or {}).get(annotation, "")) if unfinished else ""
 
@@ -205,10 +208,10 @@ def read_status(context: Context, management: ManagementOptions, cluster: str | 
     return shown.name, shown.status
 
 
-def _check_lost_hosts(body: Body, lost: Mapping[str, str], *, restoring: bool) -> None:
-    """Refuses an acknowledgement without effect, by the status of the object. A restore also leaves out hosts that are still in the spec."""
+def _check_lost_hosts(body: Body, lost: Mapping[str, str]) -> None:
+    """Refuses an acknowledgement without effect, by the status of the object."""
     known = {host.name: host for host in _view(body).status.hosts}
-    wanted = set() if restoring or body["metadata"].get("deletionTimestamp") else {host["name"] for host in body["spec"]["hosts"]}
+    wanted = set() if body["metadata"].get("deletionTimestamp") else {host["name"] for host in body["spec"]["hosts"]}
     for name, machine in lost.items():
         host = known.get(name)
         leaves = host is not None and host.reason == Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT  # also a host whose role changed

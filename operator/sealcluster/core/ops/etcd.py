@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
-from sealcluster.core.ops.declaration import Op, operation
-from sealcluster.core.ops.inputs import Inputs, word
+from sealcluster.core.kubeconfigs import one_line
+from sealcluster.core.ops.declaration import Op, operation, tokens_in
+from sealcluster.core.ops.inputs import Inputs, Value, word
 
 
 @operation(script="op_etcd_member", repeatable=False, secrets={}, unit="")
@@ -34,6 +35,34 @@ class TakeSnapshot(Op):
 
     def inputs(self) -> Inputs:
         return Inputs({"version": self.version, "keep": self.keep, "spared": " ".join(map(str, self.spared))})
+
+
+@operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class PrepareRestore(Op):
+    """Check that this host can take part in a restore. The host with the snapshot builds the new data. Nothing stops."""
+
+    revision: int | None = None
+    """Revision of the snapshot, on the host that has it."""
+    above: int = 0
+    """The highest revision that etcd is known to have had."""
+    size: int = 0
+    """Bytes of the snapshot."""
+    version: str = ""
+    """Earlier Kubernetes version to which the control plane returns; empty: it keeps its version."""
+
+    def inputs(self) -> Inputs:
+        revision = "" if self.revision is None else self.revision
+        return Inputs({"revision": revision, "above": self.above, "size": self.size, "version": self.version})
+
+
+@operation(script="op_resume_control_plane", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class ResumeControlPlane(Op):
+    """Undo `PrepareRestore` and `StopControlPlane`."""
+
+    def inputs(self) -> Inputs:
+        return Inputs()
 
 
 @operation(script="op_stop_control_plane", repeatable=False, secrets={}, unit="")
@@ -66,6 +95,34 @@ class StartEtcdMember(Op):
 
     members: tuple[tuple[str, str], ...]
     """(name, peer URL), this host included."""
+    image: str = ""
+    """etcd's image on the first member. The host takes it if its own is of an older minor version."""
 
     def inputs(self) -> Inputs:
-        return Inputs({"members": ",".join(f"{word(name)}={word(url)}" for name, url in self.members)})
+        members = ",".join(f"{word(name)}={word(url)}" for name, url in self.members)
+        return Inputs({"members": members, "cluster_image": self.image})
+
+
+@operation(script="op_refresh_configuration", repeatable=True, secrets={"config": tokens_in}, unit="")
+@dataclass(frozen=True, slots=True)
+class RefreshConfiguration(Op):
+    """Write again what kubeadm keeps in the cluster, after a restore. Static pods and kubelets stay as they are."""
+
+    root: str
+    node: str
+    """Name of the host's Node."""
+    version: str
+    """Kubernetes version of the control plane."""
+    ca: str
+    """Certificate (PEM) that `kubeadm join` finds in the cluster."""
+    config: bytes = field(default=b"", repr=False)
+    """As for `KubeadmInit`. Empty: only the version and the certificate are written."""
+    addons: bool = False
+    """Also apply kube-proxy and CoreDNS."""
+    parts: tuple[str, ...] = ()
+    """As for `KubeadmUpgrade`."""
+
+    def inputs(self) -> Inputs:
+        values: dict[str, Value] = {"root": self.root, "node": self.node, "version": self.version}
+        inputs = Inputs({**values, "addons": self.addons, "parts": self.parts})
+        return inputs.put("in/ca", one_line(self.ca)).put("in/config", self.config)

@@ -1,39 +1,21 @@
-# Restores a snapshot of this host as a new etcd cluster with one member. The new cluster has an id of its own, so that no old member talks to it.
-# Uses: snapshot restore
+# Replaces etcd's data with a snapshot of this host, as a new cluster with one member, and starts the control plane.
+# Every failure after the first change has the exit code 70: after any other, the old control plane can start again.
+# Uses: restore
 # Inputs: revision
 doing="restoring the snapshot with revision $revision"
 umask 077
-database=
-for proof in "$snapshots"/*.proof; do
-	read -r _ found _ 2>/dev/null <"$proof" && [ "$found" = "$revision" ] && database=${proof%proof}db
-done
-[ -n "$database" ] || fail "$doing: this host has no such snapshot" 66
-
-restore() {
-	name=$(flag name)
-	peer=$(flag initial-advertise-peer-urls)
-	[ -n "$name" ] && [ -n "$peer" ] || fail "$doing: etcd's manifest lacks --name or --initial-advertise-peer-urls"
-	find_data
-	[ "$(cat "$data/member/restored" 2>/dev/null)" != "$digest" ] || return 0
-	# Revisions must rise, or controllers and kubelets would take the restored objects for old ones. Old releases of etcd cannot raise them.
-	raise=
-	if "$snapshots/etcdutl" snapshot restore --help 2>&1 | grep -q -e --bump-revision; then raise='--bump-revision 1000000000 --mark-compacted'; fi
-	rm -rf "$data/restoring"
-	# shellcheck disable=SC2086 # the options are words
-	output=$(ETCDCTL_API=3 "$snapshots/etcdutl" snapshot restore "$database" --data-dir "$data/restoring" --name "$name" \
-		--initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" \
-		--initial-cluster-token "$(printf '%.16s' "$digest")" $raise 2>&1) || {
-		rm -rf "$data/restoring"
-		fail "$doing: $(reason "$output")"
-	}
-	printf '%s\n' "$digest" >"$data/restoring/member/restored" && flush_tree "$data/restoring" && set_data_aside &&
-		{ [ -z "$wal" ] || { rm -rf "$wal" && mv "$data/restoring/member/wal" "$wal" && flush_tree "$wal" && sync "${wal%/*}"; }; } &&
-		rm -rf "$data/member" && mv "$data/restoring/member" "$data/member" && rm -rf "$data/restoring" && sync "$data" ||
-		fail "$doing: replacing $data/member failed: $(disk_usage "$data")"
-}
 
 # After a crash at the very end, everything is in place and running.
-if [ -e "$aside/etcd.yaml" ]; then
-	restore
-	start_pods || fail "$doing: starting the static pods failed: $(disk_usage "$R/etc")"
+[ -e "$aside/etcd.yaml" ] || exit 0
+read_manifest "$aside/etcd.yaml"
+if [ "$(cat "$data/member/restored" 2>/dev/null)" != "$digest" ]; then
+	if ! grep -q "^$digest " "$history" 2>/dev/null; then
+		# Only now that etcd has stopped, its database can be read.
+		tool=$snapshots/etcdutl
+		prepare_data "$revision" "$(revision_of "$data/member/snap/db")" "$tool"
+		cat "$data/rebuilding/ready" >>"$history" && sync "$history" || fail "$doing: writing $history failed: $(disk_usage "$S")" 70
+	fi
+	[ -d "$data/rebuilding/member" ] || fail "$doing: the new data in $data/rebuilding are gone; restore a snapshot anew" 70
+	set_data_aside && use_data || fail "$doing: replacing $data/member failed: $(disk_usage "$data")" 70
 fi
+start_pods || fail "$doing: starting the static pods failed: $(disk_usage "$R/etc")" 70

@@ -7,12 +7,12 @@ mkdir -p "$aside" && chmod 700 "$aside" && rm -f "$aside/emptied" || fail "$doin
 
 # return_to_version: makes the manifests of the earlier version the copies that kubeadm wrote last. The API server's tells that it is done.
 return_to_version() {
-	if ! grep -q -E "^ *image: .*:$version([^0-9]|\$)" "$S/manifests/kube-apiserver.yaml"; then
+	if ! runs_version "$version"; then
 		previous=$S/manifests/$version
 		for pod in etcd kube-controller-manager kube-scheduler kube-apiserver; do
 			cp -p "$previous/$pod.yaml" "$S/manifests/.new" && sync "$S/manifests/.new" && mv "$S/manifests/.new" "$S/manifests/$pod.yaml" || return 1
 		done
-		[ ! -e "$previous/etcdutl" ] || { rm -f "$S/snapshots/etcdutl" && ln "$previous/etcdutl" "$S/snapshots/etcdutl"; } || return 1
+		[ ! -e "$previous/etcdutl" ] || { rm -f "$snapshots/etcdutl" && ln "$previous/etcdutl" "$snapshots/etcdutl"; } || return 1
 	fi
 	rm -rf "$S/manifests/healthy" && sync "$S/manifests"
 }
@@ -21,10 +21,8 @@ return_to_version() {
 for pod in $pods; do
 	file=$R/etc/kubernetes/manifests/$pod.yaml
 	kept=$aside/$pod.yaml
-	# Somebody may have removed a manifest to repair etcd. Then the copy from the time when its pod ran well is used.
-	for source in "$file" "$kept" "$S/manifests/healthy/$pod.yaml" "$S/manifests/$pod.yaml"; do
-		[ -z "$version" ] && [ -e "$source" ] && break
-	done
+	source=$S/manifests/$pod.yaml
+	[ -n "$version" ] || source=$(manifest_of "$pod")
 	[ -e "$source" ] || fail "$doing: there is no manifest $file, and no copy of it" 66
 	[ "$source" = "$kept" ] || { cp -p "$source" "$kept.new" && sync "$kept.new" && mv "$kept.new" "$kept"; } ||
 		fail "$doing: copying $source failed: $(disk_usage "$S")"

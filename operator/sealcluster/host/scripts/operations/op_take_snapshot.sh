@@ -1,5 +1,6 @@
 # Saves a snapshot of this host's etcd member and proves it: restores it into a scratch directory and compares both. Only then it gets a number.
-# Uses: etcd snapshot
+# etcd's tools run on the host, out of the file system of etcd's container: inside the container, the memory that they need would count as etcd's.
+# Uses: etcd snapshot etcd_tools
 # Inputs: version keep spared
 umask 077
 doing='taking a snapshot of etcd'
@@ -8,6 +9,18 @@ trap 'rm -rf "$work"' EXIT
 # The disk and the processor are etcd's first.
 renice -n 19 -p $$ >/dev/null 2>&1
 ionice -c 2 -n 7 -p $$ 2>/dev/null
+
+# etcd_process <container>: directory in /proc of the container's etcd. Commands that people run in the container have processes too.
+etcd_process() {
+	grep -l -F -e "$1" "$R"/proc/[0-9]*/cgroup 2>/dev/null | while read -r file; do
+		case $(readlink "${file%/cgroup}/exe") in
+		*/etcd)
+			printf '%s\n' "${file%/cgroup}"
+			break
+			;;
+		esac
+	done
+}
 
 container=$(running_container etcd)
 [ -n "$container" ] || fail "$doing: etcd does not run on this host" 69
@@ -27,6 +40,7 @@ etcdctl_here() {
 check_room() {
 	output=$(etcdctl_here endpoint status -w json 2>&1)
 	size=$(printf '%s' "$output" | json dbSize)
+	current=$(printf '%s' "$output" | json revision)
 	number "$size" || fail "$doing: etcd does not answer: $(reason "$output")" 69
 	needed=$((size / 512 + 65536))
 	usage=$(disk_usage "$S")
@@ -39,23 +53,53 @@ check_room() {
 save() {
 	rm -rf "$work"
 	mkdir -p "$work" || fail "$doing: making $work failed: $(disk_usage "$S")"
-	# Before etcd 3.5, etcdctl has the commands of etcdutl.
-	tool=$tools/etcdutl
-	[ -e "$tool" ] || tool=$tools/etcdctl
-	if ! cmp -s "$tool" "$snapshots/etcdutl"; then
-		cp "$tool" "$work/etcdutl" && chmod 700 "$work/etcdutl" && mv "$work/etcdutl" "$snapshots/etcdutl" ||
-			fail "$doing: copying $tool failed: $(disk_usage "$S")"
-	fi
 	taken=$(date +%s)
 	output=$(etcdctl_here snapshot save "$work/db" 2>&1) || fail "$doing: saving failed: $(reason "$output")"
 }
 
+# find_tool: sets `tool` to the first program that reads snapshots: one of etcd's image, or the copy from an earlier image.
+find_tool() {
+	for tool in "$tools/etcdutl" "$tools/etcdctl" "$tools"/etcdctl-3.5.* "$snapshots/etcdutl"; do
+		[ -x "$tool" ] || continue
+		status=$(run_tool snapshot status "$work/db" -w json) && [ -n "$(printf '%s' "$status" | json revision)" ] && return 0
+		[ -z "$status" ] || unsupported "$status" || fail "$doing: the snapshot is damaged: $(reason "$status")"
+	done
+	return 1
+}
+
+# contents <output of snapshot status>: what a snapshot and its restored copy have in common: the revision and the number of keys. Before etcd 3.6,
+# which added `version` to this output, the number included the cluster's members, and these change. `etcdutl hashkv` would write to the database.
+contents() {
+	keys=
+	case $1 in
+	*'"version"'*) keys=" $(printf '%s' "$1" | json totalKey) keys" ;;
+	esac
+	printf 'revision %s%s\n' "$(printf '%s' "$1" | json revision)" "$keys"
+}
+
 prove() {
-	saved=$(contents "$work/db") || fail "$doing: the snapshot is damaged: $saved"
-	output=$(ETCDCTL_API=3 "$snapshots/etcdutl" snapshot restore "$work/db" --data-dir "$work/restored" 2>&1) ||
+	saved=$(contents "$status")
+	output=$(run_tool snapshot restore "$work/db" --data-dir "$work/restored") ||
 		fail "$doing: the snapshot cannot be restored: $(reason "$output")"
-	restored=$(contents "$work/restored/member/snap/db") || fail "$doing: the snapshot is damaged once restored: $restored"
+	status=$(run_tool snapshot status "$work/restored/member/snap/db" -w json) ||
+		fail "$doing: the snapshot is damaged once restored: $(reason "$status")"
+	restored=$(contents "$status")
 	[ "$saved" = "$restored" ] || fail "$doing: the snapshot differs from what was restored from it: $saved, then $restored"
+	cmp -s "$tool" "$snapshots/etcdutl" && return 0
+	cp "$tool" "$work/etcdutl" && chmod 700 "$work/etcdutl" && sync "$work/etcdutl" && mv "$work/etcdutl" "$snapshots/etcdutl" ||
+		fail "$doing: copying $tool failed: $(disk_usage "$S")"
+}
+
+# Without any tool, the snapshot is still worth keeping. etcd appends the SHA-256 of the database, whose size is a multiple of 512 bytes.
+check_digest() {
+	saved="revision ${current:-0}"
+	size=$(stat -c %s "$work/db")
+	[ "$size" -gt 0 ] || fail "$doing: the snapshot is damaged: it is empty"
+	if [ $((size % 512)) = 32 ]; then
+		[ "$(head -c $((size - 32)) "$work/db" | sha256sum | cut -d ' ' -f 1)" = "$(tail -c 32 "$work/db" | od -A n -v -t x1 | tr -d ' \n')" ] ||
+			fail "$doing: the snapshot is damaged: its SHA-256 differs"
+	fi
+	echo "etcd's image has no program that restores snapshots: put the etcdutl of its version at $snapshots/etcdutl" >&2
 }
 
 # Numbers of the snapshots, the newest first.
@@ -86,5 +130,5 @@ keep_it() {
 
 check_room
 save
-prove
+if find_tool; then prove; else check_digest; fi
 keep_it

@@ -1,0 +1,71 @@
+"""Write again what a restore of etcd has taken back (`rules.after_restore`)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core import paths
+from sealcluster.core.authorities import in_use
+from sealcluster.core.digest import digest
+from sealcluster.core.ops import Job, RefreshConfiguration
+from sealcluster.core.state import Pending, StateRecord
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context
+from sealcluster.phases.steps.upgrade import TOOLS
+from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules.after_restore import Refresh, former_nodes
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+
+REFRESH_JOB = "etcd-restore-refresh"
+
+
+async def refresh_configuration(context: Context, view: ClusterView, refresh: Refresh) -> None:
+    """Write kubeadm's configuration, with the kubeadm of the version that the control plane runs."""
+    assert view.pki is not None
+    host, config = refresh.host, b""
+    parts: tuple[str, ...] = ()
+    if refresh.parts != {Pending.VERSION}:
+        inputs = replace(cluster_inputs(view), kubernetes_version=refresh.version)
+        config = render_init(inputs, node_inputs(view, host)).encode()
+        on_the_way = (image for image in view.intermediate_for(host) if image.version == refresh.version)
+        parts = tuple(part.digest for image in on_the_way for part in image.parts if part.name == TOOLS)
+    identity = digest(view.state.restore.request, refresh.version, *sorted(refresh.parts))
+    if parts and not host.running(REFRESH_JOB, identity):
+        missing = await context.executor.missing(host.name, parts)
+        await context.executor.send(host.name, sorted(missing), context.progress)
+    op = RefreshConfiguration(
+        paths.rootfs(view.name),
+        host.name,
+        refresh.version,
+        in_use(view.pki.ca)[0],
+        config,
+        addons=Pending.ADDONS in refresh.parts,
+        parts=parts,
+    )
+    await context.executor.run(host.name, Job(REFRESH_JOB, identity, op, timeout=300), reason=Reason.RESTORE_FAILED)
+    await _done(context, view, refresh.parts)
+
+
+async def delete_former_nodes(context: Context, view: ClusterView) -> None:
+    """Delete the Nodes that the snapshot has brought back."""
+    for node in former_nodes(view):
+        await context.executor.workload.delete_node(node.name, node.uid)
+    await _done(context, view, {Pending.NODES})
+
+
+async def encrypt_secrets(context: Context, view: ClusterView) -> None:
+    """Write all Secrets again: the snapshot may have them under a key that was replaced since."""
+    await context.executor.workload.encrypt_secrets()
+    await _done(context, view, {Pending.SECRETS})
+
+
+async def _done(context: Context, view: ClusterView, parts: Collection[Pending]) -> None:
+    def without(state: StateRecord) -> StateRecord:
+        if state.restore.request != view.state.restore.request:  # another restore has begun meanwhile
+            return state
+        left = tuple(part for part in state.restore.pending if part not in parts)
+        return replace(state, restore=replace(state.restore, pending=left))
+
+    await context.executor.update_state(without)

@@ -1,0 +1,14 @@
+"""Record that a request was refused."""
+
+from __future__ import annotations
+
+from sealcluster.core.requests import with_refusal
+from sealcluster.core.state import Refusal
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context
+
+
+async def record_refusal(context: Context, view: ClusterView, annotation: str, why: str) -> None:
+    """Carry out `rules.requests.REFUSE`."""
+    refusal = Refusal(view.annotations[annotation], why, view.now)
+    await context.executor.update_state(lambda state: with_refusal(state, annotation, refusal))

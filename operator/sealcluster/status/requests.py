@@ -1,0 +1,58 @@
+"""`status.requests`: what became of the values of annotations that ask for something once. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sealcluster.api import (
+    RESTORE_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
+    ROTATE_ENCRYPTION_KEY_ANNOTATION,
+    RequestState,
+    RequestStatus,
+)
+from sealcluster.core.authorities import rotating
+from sealcluster.core.requests import REQUESTS, latest, refusal_of
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.certificates import distrustful
+from sealcluster.rules.etcd_snapshots import open_request
+from sealcluster.rules.requests import requested
+from sealcluster.status.conditions import shorten
+
+LONGEST = 256
+
+
+def requests(view: ClusterView) -> tuple[RequestStatus, ...]:
+    """For each annotation: the latest value that began something, then its present value if that has not."""
+    return tuple(entry for annotation in REQUESTS for entry in _entries(view, annotation))
+
+
+def _entries(view: ClusterView, annotation: str) -> Iterator[RequestStatus]:
+    began, refusal = latest(view.state, annotation), refusal_of(view.state, view.annotations, annotation)
+    if began and (refusal is None or refusal.value != began):
+        yield _entry(annotation, began, _state(view, annotation))
+    why = refusal.why if refusal is not None else ""
+    if waiting := requested(view, annotation):
+        yield _entry(annotation, waiting, RequestState.WAITING, why)
+    elif refusal is not None:
+        yield _entry(annotation, refusal.value, RequestState.REFUSED, why)
+
+
+def _state(view: ClusterView, annotation: str) -> RequestState:
+    record = view.state
+    if annotation == RESTORE_ANNOTATION:
+        if record.restore.aborted:
+            return RequestState.ABORTED
+        running = record.restore.running
+    elif annotation == ROTATE_AUTHORITIES_ANNOTATION:
+        running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(distrustful(view))
+    elif annotation == ROTATE_ENCRYPTION_KEY_ANNOTATION:
+        running = bool(record.encryption.key)
+    else:
+        current = view.annotations.get(annotation) == record.snapshot_request
+        running = current and any(open_request(view, h) for h in view.serving_control_plane if h.facts is not None)
+    return RequestState.RUNNING if running else RequestState.DONE
+
+
+def _entry(annotation: str, value: str, state: RequestState, why: str = "") -> RequestStatus:
+    return RequestStatus(annotation=annotation, value=shorten(value, LONGEST), state=state, message=shorten(why, LONGEST) or None)
