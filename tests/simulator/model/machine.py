@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sealcluster.core.facts import Disk, JournalEntry, ManagedFile, Owner, Snapshot, StaticPod
-from sealcluster.core.ops import OpenFirewall
 from sealcluster.core.generation import Generation
+from sealcluster.core.ops import OpenFirewall
 from sealcluster.core.ports import Credentials
 from simulator.model import etc_hosts
 from simulator.model.files import FileSystem
