@@ -38,7 +38,8 @@ def files(kind, node_ip):
     running = running_view(2, 1)
     cluster_spec = spec(2, 1, endpoint={"loadBalancer": kind, "loadBalancerImage": f"r/{kind}:v1"})
     worker = cluster_spec.hosts[-1].model_copy(update={"node_ip": node_ip})
-    hosts = {**running.hosts, "w1": replace(running.hosts["w1"], spec=worker)}
+    entry = replace(running.hosts["w1"].entry, node_ip=node_ip)  # a joined host keeps the address that is on record
+    hosts = {**running.hosts, "w1": replace(running.hosts["w1"], spec=worker, entry=entry)}
     return balancer_files(replace(running, spec=cluster_spec, hosts=hosts), hosts["w1"])
 
 

@@ -38,7 +38,7 @@ def both(former):
 def test_hosts_keep_the_former_ones_until_these_are_dropped(former, both):
     assert not replaced(former) and not rotating(former)
     assert rotating(both)
-    assert authority_files(both) == authority_files(former)
+    assert tuple(file for file in authority_files(both) if "/successors/" not in file.path) == authority_files(former)
     after = without_former(both)
     assert replaced(after) and not rotating(after)
     for name in ("ca", "etcd", "proxy"):

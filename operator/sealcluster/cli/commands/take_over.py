@@ -38,7 +38,8 @@ def take_over(
     context = make_context(ctx, common)
     if managed_cluster.is_selected(context, management, cluster):
         where, status = managed_cluster.read_status(context, management, cluster)
-        annotations = _confirmed(where, status, yes=yes, deleting=status.phase == "Deleting")
+        deleting = any(c.type == ConditionType.DELETING and c.status == "True" for c in status.conditions)
+        annotations = _confirmed(where, status, yes=yes, deleting=deleting)
         managed_cluster.annotate(context, management, cluster, annotations, wait.lost_hosts)
         print_message(f"asked the operator to take {where} over")
         return
