@@ -142,7 +142,7 @@ def records_of(sim) -> Records:
 def test_with_the_records_of_a_backup_a_new_management_cluster_changes_nothing_on_the_machines(names):
     async def story(life):
         await begin(life)
-        await asyncio.sleep(15 * MINUTE)
+        await life.until(lambda _: in_store(life) and all(life.machine(name).snapshots for name in life.voters()))
         await life.sim.operators[-1].kill()
         life.begin()  # hosts have seen a higher fencing number than the one in the backup
         await life.settled()

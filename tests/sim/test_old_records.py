@@ -99,6 +99,19 @@ def test_old_records_take_back_no_setting_and_join_no_released_machine(recovered
     live(cluster("m1", "w1", "w2"), scenario)
 
 
+def test_the_records_of_a_cluster_that_was_deleted_since_claim_no_machine():
+    async def scenario(life):
+        await life.settled()
+        backup = backup_of(life)
+        life.sim.wish(life.sim.desired.spec, deleting=True)
+        await life.until(lambda _: False)  # until the operator has finished
+        await bring_back(life, backup, recovered=False)
+        assert "released machines that would join again (m1, w1)" in (await stopped(life)).message
+        assert life.clean("m1", "w1") == []
+
+    live(cluster("m1", "w1"), scenario)
+
+
 LABELLED = specs.spec(hosts=[{**row, "labels": {"zone": "a"}} for row in rows("m1", "w1")])
 
 
@@ -153,11 +166,13 @@ def test_a_manager_that_comes_back_takes_snapshots_and_shuts_nobody_out(settings
             await asyncio.sleep(600)
             assert life.work() == {"m1": ["etcd-snapshot-request"]}
             assert "another manager (operator-2." in returned.last.conditions["Ready"].message
-            await life.wish(cluster("m1", "w1", "w2", **settings))
+            await life.wish(cluster("m1", "w1", "w2", **settings), annotations={SNAPSHOT_ANNOTATION: "another"})
 
+            await asyncio.sleep(200)
             old.wish(old.desired.spec, deleting=True)
             await asyncio.sleep(600)
             assert (returned.last.blocked, life.last.ready, life.nodes()) == (True, True, ["m1", "w1", "w2"])
+            assert len(life.machine("m1").snapshots) == 2
         finally:
             await returned.kill()
 
@@ -255,12 +270,14 @@ def test_a_restore_that_newer_records_have_served_does_not_run_again():
         backup = backup_of(life)
         life.sim.wish(life.sim.desired.spec, annotations=annotations)
         await life.until(lambda r: r.ready and r.view.state.restore.request and not r.view.state.restore.running)
-        await bring_back(life, backup, recovered=False, annotations=annotations)
+        await bring_back(life, backup)
         assert "a later restore of etcd" in (await stopped(life)).message
         take_over(life)
         await life.settled()
+        life.sim.wish(life.sim.desired.spec, annotations=annotations)  # Git comes later
         await asyncio.sleep(300)
         assert [step for step in life.work().get("m1", ()) if "restore" in step] == []
+        assert (life.last.ready, life.last.view.state.init.etcd_cluster_id) == (True, life.kube.etcd.id)
 
     live(cluster("m1", "w1"), scenario)
 

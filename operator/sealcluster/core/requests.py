@@ -91,11 +91,3 @@ def with_refusal(state: StateRecord, annotation: str, refusal: Refusal) -> State
     """A copy in which the value is refused."""
     state = with_served(state, annotation, refusal.value)
     return replace(state, refusals={**state.refusals, annotation: refusal})
-
-
-def with_requests_served(state: StateRecord, annotations: Mapping[str, str]) -> StateRecord:
-    """A copy in which nothing that these annotations ask for is carried out. Old records cannot tell whether it was."""
-    for annotation in REQUESTS:
-        if value := annotations.get(annotation, ""):
-            state = with_served(state, annotation, value)
-    return state

@@ -62,7 +62,9 @@ def _member_for(view: ClusterView, host: HostView) -> float:
 def open_request(view: ClusterView, host: HostView) -> str:
     """Digest of a request that this host has not served yet; empty: none."""
     request = view.annotations.get(SNAPSHOT_ANNOTATION, "")
-    if not request or (request != view.state.snapshot_request and is_served(view.state, SNAPSHOT_ANNOTATION, request)):
+    # The journal has only the last request. Two managers with different ones would take snapshots in turn for ever.
+    goes_on = request == view.state.snapshot_request and view.hold is None
+    if not request or (not goes_on and is_served(view.state, SNAPSHOT_ANNOTATION, request)):
         return ""
     return "" if host.done(REQUESTED_JOB, digest(request)) else digest(request)
 

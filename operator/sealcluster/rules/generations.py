@@ -58,12 +58,17 @@ def other_parts(view: ClusterView) -> dict[str, str]:
     """Digests of everything but the spec. What cannot be read now is left out."""
     state, places = view.state, view.spec.referenced_texts()
     parts = {
-        _RESTORE: _short([state.restore.request, state.restore.running]),
+        _RESTORE: _restore_part(state),
         _PROGRESS: _short([state.version, bool(state.ran.spec)]),
     }
     if all(place in view.config_texts for place in places):
         parts[_TEXTS] = _short([view.config_texts[place] for place in places])
     return parts if view.pki is None else parts | key_parts(view.pki)
+
+
+def _restore_part(state: StateRecord) -> str:
+    """The digest of the latest request as `core.requests` keeps it, and one digit for whether it runs."""
+    return f"{digest(state.restore.request)[:16]}{state.restore.running:d}"
 
 
 def _short(value: object) -> str:
@@ -116,15 +121,17 @@ def differences(view: ClusterView, unknown: Sequence[Generation], parts: Mapping
             found.append(f"Nodes that the records lack ({_some(strangers)})")
     # A control-plane host that has seen our generation proves that no host was released since.
     vouched = not unknown and any(host.facts is not None and host.facts.generation for host in witnesses(view))
-    if view.state.from_backup and not vouched and (gone := [host.name for host in released(view) if host.spec]):
+    suspect = view.state.from_backup or _deleted_since(view)
+    if suspect and not vouched and (gone := [host.name for host in released(view) if host.spec]):
         found.append(f"released machines that would join again ({_some(gone)})")
     return found
 
 
-def restored_since(view: ClusterView) -> bool:
-    """True if newer records have begun or finished a restore of etcd that these do not know."""
-    newer = [dict(generation.parts) for generation in shown(view) if not view.state.knows(generation)]
-    return bool(newer) and newer[0].get(_RESTORE) != other_parts(view)[_RESTORE]
+def restored_since(view: ClusterView) -> str:
+    """Digest of the request, if newer records have begun or finished a restore of etcd that these do not know."""
+    newer = next((dict(generation.parts) for generation in shown(view) if not view.state.knows(generation)), {})
+    ours = other_parts(view)[_RESTORE]
+    return "" if newer.get(_RESTORE, ours) == ours else newer[_RESTORE][:-1]
 
 
 def released(view: ClusterView) -> list[HostView]:
@@ -132,6 +139,14 @@ def released(view: ClusterView) -> list[HostView]:
     busy = {action.host for action in view.running.values()}  # a claim begins with the record
     recorded = (host for host in view.hosts.values() if host.entry is not None and not host.entry.leaving)
     return [host for host in recorded if host.facts is not None and not _ours(view, host) and host.name not in busy]
+
+
+def _deleted_since(view: ClusterView) -> bool:
+    """True if all control-plane hosts on record were released. No host is left that could show a generation."""
+    recorded = {host.name for host in view.hosts.values() if host.entry is not None and host.was_control_plane}
+    if not view.initialized or view.deleting or not recorded or witnesses(view):
+        return False
+    return recorded <= {host.name for host in released(view)}
 
 
 def _some(names: Iterable[str]) -> str:

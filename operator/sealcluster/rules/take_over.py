@@ -2,29 +2,43 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.core.authorities import rotating
 from sealcluster.core.ports import PKI
+from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import EncryptionRecord, RestoreRecord, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.generations import released, restored_since
+from sealcluster.rules.generations import released, restored_since, witnesses
 
 
 def before_import(state: StateRecord, view: ClusterView, imported: PKI | None) -> StateRecord:
     """The record without work that newer records have done since: it must not be continued, nor be requested again."""
     for host in released(view):  # those in the spec are new hosts from now on, and pass preflight first
-        state = state.without_host(host.name)
-    if restored_since(view):
-        state = replace(state, restore=RestoreRecord(view.annotations.get(RESTORE_ANNOTATION, state.restore.request)))
+        state = state.without_host(host.name).with_released(host.name)
+    if newer := restored_since(view):
+        state = _after_restore(state, view, newer)
     ours = view.pki
     if ours is None or imported is None:
         return state
     if imported.ca != ours.ca:
         request = view.annotations.get(ROTATE_AUTHORITIES_ANNOTATION) or state.rotation.request or "imported"
+        state = with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request)
         state = replace(state, rotation=RotationRecord(request, running=rotating(imported)))
     if imported.encryption != ours.encryption:
         request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, state.encryption.request)
-        state = replace(state, encryption=EncryptionRecord(request))
+        state = replace(with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request), encryption=EncryptionRecord(request))
     return state
+
+
+def _after_restore(state: StateRecord, view: ClusterView, request_digest: str) -> StateRecord:
+    """The request stays served even if Git brings it only later: a backup has no such annotations."""
+    state = with_served(state, RESTORE_ANNOTATION, view.annotations.get(RESTORE_ANNOTATION, ""))
+    state = replace(with_digests(state, RESTORE_ANNOTATION, request_digest), restore=RestoreRecord())
+    ids = Counter(host.facts.etcd.cluster_id for host in witnesses(view) if host.facts is not None and host.facts.etcd)
+    if not view.initialized or not ids:
+        return state
+    # With the ID from before the restore, a lost host that returns would pass for the cluster.
+    return replace(state, init=replace(state.init, etcd_cluster_id=ids.most_common(1)[0][0]))
