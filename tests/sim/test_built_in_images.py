@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from sealcluster.rules.environment import application_env, host_env
 from sim.lives import cluster, live
 from simulator.model.catalog import HAPROXY, rootfs
 from simulator.model.images import CNI
@@ -80,3 +81,15 @@ def test_a_short_name_that_an_earlier_release_pulled_from_docker_hub_keeps_that_
         assert (record(life), life.work()) == (pulled, {})
 
     live(cluster("m1", images=images()), scenario)
+
+
+def test_applications_learn_the_networks_unless_the_spec_sets_these_names():
+    async def scenario(life):
+        view = (await life.settled()).view
+        image = replace(view.any_images[1], env={"podSubnet": "192.168.0.0/16"})
+        env = application_env(view, view.hosts["m1"], image)
+        names = ("podSubnet", "serviceSubnet", "dnsDomain", "apiServerHost", "apiServerPort")
+        assert [env[name] for name in names] == ["10.244.0.0/16", "10.96.0.0/22", "own.example", "apiserver.cluster.local", "6443"]
+        assert not set(names[:2]) & set(host_env(view, view.hosts["m1"])), "the hosts' files would be rendered again"
+
+    live(cluster("m1", network={"podSubnet": "10.244.0.0/16"}, env={"dnsDomain": "own.example"}), scenario)

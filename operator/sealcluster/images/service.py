@@ -155,8 +155,8 @@ class ImageService:
 
     async def _built_in(self, shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
         async with self._lock(f"building {ref} for {arch}"):
-            info = await builder.known_image(shop, ref, arch, digest, origin)
-            if info is not None:
+            # Without a digest, archives come before the store: a file may have been replaced.
+            if digest and (info := await builder.known_image(shop, ref, arch, digest, origin)):
                 return info
             if info := await self._from_bundles(shop.store, ref, arch, digest, shop.meter, origin.recipe):
                 await builder.remember(shop, ref, arch, digest, origin, info)

@@ -192,6 +192,7 @@ def test_a_link_out_of_the_directory_is_refused(image, tmp_path: Path) -> None:
         (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.35.0"), "is no version after v1.35.0"),
         (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.31.0"), "names no release of v1.32, v1.33"),
         (("push", KUBERNETES, "kubernetes:v1"), "REGISTRY/REPOSITORY:TAG"),
+        (("inspect", "missing.tar"), "there is no such file"),
         (("check", "registry.example/app:v1"), "not a built-in image"),
     ],
 )

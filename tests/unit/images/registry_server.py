@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import ssl
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -49,6 +50,7 @@ class Registry:
         self.manifests: dict[str, tuple[str, bytes]] = {}
         self.redirect_blobs_to = ""
         self.address = ""
+        self.tls: ssl.SSLContext | None = None
         self._runner: web.AppRunner | None = None
 
     async def __aenter__(self) -> Registry:
@@ -56,7 +58,7 @@ class Registry:
         self.routes(app.router)
         self._runner = web.AppRunner(app, shutdown_timeout=0.1)
         await self._runner.setup()
-        site = web.TCPSite(self._runner, "127.0.0.1", 0)
+        site = web.TCPSite(self._runner, "127.0.0.1", 0, ssl_context=self.tls)
         await site.start()
         host, port = self._runner.addresses[0][:2]
         self.address = f"{host}:{port}"

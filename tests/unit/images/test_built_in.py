@@ -6,6 +6,7 @@ import gzip
 import io
 import random
 import shutil
+import ssl
 import tarfile
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -21,7 +22,15 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.images.assembly import export
 from sealcluster.images.builtin import recipe
 from sealcluster.images.builtin.kubeadm import kubeadm_images
-from sealcluster.images.errors import DigestMismatch, ImageCorrupt, ImageNotFound, RegistryUnavailable, StoreFull, UnsupportedImage
+from sealcluster.images.errors import (
+    DigestMismatch,
+    ImageCorrupt,
+    ImageNotFound,
+    RegistryUnavailable,
+    RegistryUntrusted,
+    StoreFull,
+    UnsupportedImage,
+)
 from sealcluster.images.layers.tar_writer import TarWriter
 from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
@@ -224,6 +233,26 @@ async def test_an_unreachable_source_names_the_setting(mirrored: ImageSettings) 
     with pytest.raises(RegistryUnavailable, match=r"get\.helm\.sh/helm-.*127\.0\.0\.1:1") as raised:
         await build(replace(mirrored, mirror=mirror))
     assert "SEALCLUSTER_MIRROR" in raised.value.remedy
+
+
+async def test_files_and_container_images_go_through_the_proxy(upstream: Upstream, mirrored: ImageSettings) -> None:
+    """Nothing listens at the mirror's address. The server answers requests for any host, as a proxy does."""
+    behind_a_proxy = replace(mirrored, mirror=Mirror.parse(["http://127.0.0.1:1"]), proxy=upstream.url)
+    assert await build(behind_a_proxy, store="other") == await build(mirrored)
+
+
+async def test_a_mirror_may_have_a_private_authority(mirrored: ImageSettings, certificates: tuple[str, str, str], tmp_path: Path) -> None:
+    authority, certificate, key = certificates
+    (tmp_path / "server.pem").write_text(certificate + key)
+    server = Upstream()
+    server.add_kubernetes("v1.34.3")
+    server.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    server.tls.load_cert_chain(tmp_path / "server.pem")
+    async with server:
+        settings = replace(mirrored, mirror=Mirror.parse([f"https://{server.address}"]), allow_local_addresses=False)
+        with pytest.raises(RegistryUntrusted, match="is not trusted"):
+            await build(settings)
+        assert (await build(replace(settings, extra_ca=authority))).version == "v1.34.3"
 
 
 async def test_an_interrupted_download_resumes(upstream: Upstream, mirrored: ImageSettings) -> None:
