@@ -106,6 +106,12 @@ def test_generated_defaults_of_the_kubelet_do_not_survive(take):
     assert (kubelet["maxPods"], kubelet["enforceNodeAllocatable"]) == (250, ["pods", "system-reserved"])
 
 
+def test_a_zero_that_replaces_a_generated_default_stays(take):
+    spec, _, _ = take(GENERATED_KUBELET + "streamingConnectionIdleTimeout: 0s\nresolvConf: ''\n")
+    kubelet = spec["kubeadm"]["kubelet"]
+    assert (kubelet["streamingConnectionIdleTimeout"], kubelet["resolvConf"]) == ("0s", "")
+
+
 def test_a_few_typed_values_stay_but_not_the_wrong_cgroup_driver(take):
     flag = "---\nkind: InitConfiguration\nnodeRegistration: {kubeletExtraArgs: {cgroup-driver: cgroupfs}}"
     spec, notes, (_, _, kubelet, _) = take(f"kind: KubeletConfiguration\ncgroupDriver: cgroupfs\npodPidsLimit: -1\n{flag}")

@@ -14,6 +14,7 @@ MIN_MATCHES = 12
 
 _PROTOBUF = "application/vnd.kubernetes.protobuf"
 _UNSET: tuple[object, ...] = (None, "", "0s", {})
+"""Generated values of all other fields. In a field with another default they are a choice, such as no timeout."""
 
 Defaults = Mapping[str, tuple[object, ...]]
 """Values by path. Several, where versions of sealos differ."""
@@ -93,6 +94,7 @@ KUBELET: Defaults = {
     "registerNode": (True,),
     "registryBurst": (10, 100),
     "registryPullQPS": (5, 50),
+    "resolvConf": (None,),
     "rotateCertificates": (True,),
     "runtimeRequestTimeout": ("2m0s",),
     "seccompDefault": (False,),
@@ -186,7 +188,7 @@ def changed_settings(document: Mapping[str, Any], defaults: Defaults, path: str 
             value = changed_settings(typed, defaults, f"{path}{name}.")
         elif isinstance(typed, list):
             value = distinct(typed)
-        if value not in (*_UNSET, *defaults.get(f"{path}{name}", ())):
+        if value not in defaults.get(f"{path}{name}", _UNSET):
             changed[name] = value
     return changed
 
