@@ -15,6 +15,7 @@ CRICTL = """#!/bin/sh
 for last; do :; done
 case $* in
 'ps '*' -a'*) ls @ROOT@/containers ;;
+ps*) cat @ROOT@/running 2>/dev/null ;;
 inspect*) cat "@ROOT@/containers/$last" ;;
 logs*) cat @ROOT@/said >&2 ;;
 esac
@@ -25,7 +26,7 @@ case "$1 $2" in 'init phase' | config*) exit ;; esac
 mkdir -p @ROOT@/etc/kubernetes/manifests
 for pod in etcd kube-apiserver; do echo new >@ROOT@/etc/kubernetes/manifests/$pod.yaml; done
 echo admin >@ROOT@/etc/kubernetes/admin.conf
-cp @ROOT@/coming/* @ROOT@/containers
+cp -r @ROOT@/coming/. @ROOT@/containers
 @THEN@
 """
 
@@ -63,7 +64,7 @@ def manifests(m1):
 
 @pytest.mark.parametrize("op", [INIT, KubeadmJoin(CONFIG, "control-plane")], ids=["init", "join"])
 async def test_kubeadm_is_ended_and_the_log_ends_with_the_cause(m1, op):
-    prepare(m1)
+    prepare(m1, count=1)
     result = await do(m1, op)
     assert result.rc == 1
     assert result.log.splitlines() == [
@@ -86,12 +87,14 @@ async def test_an_update_is_rolled_back_except_for_an_etcd_that_works(m1, op, po
 
 
 async def test_a_pod_that_kubeadm_does_not_wait_for_fails_the_job_too(m1):
-    prepare(m1, then="true", said="", message="exec format error")
-    assert (await do(m1, INIT)).log.endswith("kube-apiserver keeps crashing (exit code 1): exec format error")
+    prepare(m1, then="true", said="", message="error mounting /etc/oidc")
+    assert (await do(m1, INIT)).log.endswith("kube-apiserver keeps crashing (exit code 1): error mounting /etc/oidc")
 
 
-async def test_a_pod_that_fails_slowly_may_be_waiting_for_etcd(m1):
-    prepare(m1, then="sleep 3", seconds=20)
+@pytest.mark.parametrize(("seconds", "count"), [(20, 3), (1, 2)], ids=["slowly", "twice"])
+async def test_a_pod_that_fails_slowly_or_only_twice_may_be_waiting_for_etcd(m1, seconds, count):
+    prepare(m1, then="sleep 3", seconds=seconds, count=count, said="connection refused\n")
+    m1.file("/running").write_text("c9\n")
     await done(m1, INIT)
 
 
@@ -105,3 +108,18 @@ async def test_a_pod_that_kubeadm_has_not_changed_yet_does_not_stop_its_repair(m
     prepare(m1, "kube-scheduler", then="sleep 3")
     await done(m1, KubeadmUpgrade(ROOT, "v1.34.4", "m1", "control-plane"))
     assert manifests(m1)["kube-apiserver"] == "new"
+
+
+async def test_a_new_kubelet_that_keeps_crashing_is_named(m1):
+    config, restarts = m1.file("/var/lib/kubelet/config.yaml"), m1.file("/restarts")
+    prepare(m1, count=0, then=f"mkdir {config.parent}; touch {config}; sleep 600")
+    real = (m1.box.bin / "systemctl").read_text()
+    counts = f"case $* in *NRestarts*) echo xxx >>{restarts}; wc -c <{restarts}; exit ;; esac"
+    m1.box.tool("systemctl", real.replace("\n", f"\n{counts}\n", 1))
+    said = 'E0101 "command failed" err="unknown flag: --oops"'
+    m1.box.tool("journalctl", f"#!/bin/sh\necho '{said}'\necho 'kubelet.service: Main process exited, code=exited, status=1/FAILURE'\n")
+    assert (await do(m1, INIT)).log.splitlines() == [
+        "last lines of the service kubelet:",
+        said,
+        f"kubelet keeps crashing (exit code 1): {said}",
+    ]

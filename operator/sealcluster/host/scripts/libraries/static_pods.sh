@@ -1,5 +1,6 @@
 # Watches the control plane's static pods while kubeadm runs. kubeadm waits minutes for a pod that crashes at its start, and does not
 # say why. Only pods whose manifests have changed count: one that crashed before may be about to be repaired.
+# A kubelet that kubeadm has just set up is watched in the same way.
 watched_pods='etcd kube-apiserver kube-controller-manager kube-scheduler'
 pod_manifests=$R/etc/kubernetes/manifests
 
@@ -12,10 +13,11 @@ watching_pods() {
 		[ ! -e "$pod_manifests/$pod.yaml" ] || cp -p "$pod_manifests/$pod.yaml" in/pods/ || return 1
 	done
 	control_plane_containers -a >in/pods/seen
+	[ -e "$R/var/lib/kubelet/config.yaml" ] && new_kubelet='' || new_kubelet=1
 	"$@" &
 	watched=$!
 	(
-		until [ -s in/pods/crashing ]; do sleep 2 && look_at_pods; done
+		until [ -s in/pods/crashing ]; do sleep 2 && look_at_pods && look_at_kubelet; done
 		kill_tree "$watched"
 	) >/dev/null 2>&1 &
 	watcher=$!
@@ -38,6 +40,7 @@ control_plane_containers() {
 
 # Notes the containers that have failed since the last look. A pod is crashing when its third container too has failed within 10 seconds
 # of its start: kubelet starts that one after about 15. Slower failures are normal while etcd or the API server is starting.
+# One failure is enough if its words show that the next would be the same.
 look_at_pods() {
 	for ended in $(control_plane_containers -a --state exited | grep -v -x -F -f in/pods/seen); do
 		status=$(timeout 10 crictl inspect "$ended" 2>/dev/null) || continue
@@ -65,11 +68,27 @@ note_failure() {
 	[ -n "$said" ] || said=$(status_field message)
 	[ -z "$said" ] || printf '%s\n' "$said" >"in/pods/$1.log"
 	status_field exitCode >>"in/pods/$1.codes"
+	if printf '%s\n' "$said" | grep -q -E -e '^Error: (unknown (shorthand )?flag|invalid argument ")' \
+		-e '^flag provided but not defined|exec format error|executable file not found'; then
+		printf '%s\n' "$1" >>in/pods/crashing
+	fi
 	began=$(date -d "$(status_field startedAt)" +%s) && finished=$(date -d "$(status_field finishedAt)" +%s) || return 0
 	[ "$began" -le 0 ] || [ $((finished - began)) -lt 10 ] || return 0
 	restarts=$(status_field io.kubernetes.container.restartCount)
 	if [ -e "in/pods/$1.quick" ] && number "$restarts" && [ "$restarts" -ge 2 ]; then printf '%s\n' "$1" >>in/pods/crashing; fi
 	: >"in/pods/$1.quick"
+}
+
+# Until kubeadm has written its configuration, the kubelet fails by design. systemd counts from zero again when kubeadm restarts it.
+look_at_kubelet() {
+	[ -n "$new_kubelet" ] && [ -e "$R/var/lib/kubelet/config.yaml" ] || return 0
+	restarts=$(systemctl show -p NRestarts --value kubelet.service) && number "$restarts" || return 0
+	[ "$restarts" -ge "${restarts_before:=$restarts}" ] || restarts_before=$restarts
+	[ $((restarts - restarts_before)) -ge 3 ] || return 0
+	said=$(journalctl -u kubelet.service -n 400 --no-pager -o cat)
+	printf '%s\n' "$said" | grep -v -E '^(kubelet\.service: |St(arted|arting|opped) )' >in/pods/kubelet.log # without systemd's own lines
+	printf '%s\n' "$said" | sed -n 's/^kubelet\.service: .*status=\([0-9]*\).*/\1/p' >in/pods/kubelet.codes
+	echo kubelet >>in/pods/crashing
 }
 
 # Waits until each pod that has failed at its start runs, or is crashing.
@@ -95,9 +114,10 @@ pod_that_ended_twice() {
 # report_crash <pod>: its last lines, then one line with the cause. A help text may follow the cause in the log.
 report_crash() {
 	touch "in/pods/$1.log"
-	printf 'last lines of the container %s:\n' "$1"
+	[ "$1" = kubelet ] && kind=service || kind=container
+	printf 'last lines of the %s %s:\n' "$kind" "$1"
 	tail -n 15 "in/pods/$1.log" | cut -c 1-1000
-	cause=$(grep -E '^(Error:|panic:|F[0-9]{4} |flag provided but not defined|invalid value)|"level":"(fatal|panic)"' "in/pods/$1.log" | tail -n 1)
+	cause=$(grep -E '^(Error:|panic:|F[0-9]{4} |flag provided but not defined|invalid value)|"command failed"|"level":"(fatal|panic)"' "in/pods/$1.log" | tail -n 1)
 	[ -n "$cause" ] || cause=$(grep . "in/pods/$1.log" | tail -n 1)
 	printf '%s keeps crashing (exit code %s): %.1000s\n' "$1" "$(tail -n 1 "in/pods/$1.codes")" "${cause:-it printed nothing}"
 }
