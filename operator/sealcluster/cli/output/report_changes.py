@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sealcluster.api import HostKeyPolicy
 from sealcluster.api.conditions import ConditionType
@@ -129,7 +129,8 @@ def waiting_for(report: Report) -> str:
 
 def last_output(report: Report, problem: Problem, count: int) -> list[str]:
     """Returns the last lines that the failed step printed."""
-    failure = next((f for f in report.view.failures.values() if f.problem == problem), None)
+    failures = report.view.failures.values()  # their problems lack the remedy that the report takes from the catalogue
+    failure = next((f for f in failures if replace(f.problem, remedy=problem.remedy) == problem), None)
     return failure.output.rstrip().splitlines()[-count:] if failure else []
 
 
