@@ -396,6 +396,8 @@ spec:
           value: "80Gi"
         - name: SEALCLUSTER_ARCHIVES
           value: /var/lib/sealcluster/archives
+        - name: SEALCLUSTER_MIRROR
+          value: "https://mirror.example"
         - name: SEALCLUSTER_EXTRA_CA
           value: /etc/sealcluster/ca/extra.pem
         - name: SEALCLUSTER_PROXY
