@@ -1,7 +1,8 @@
 # Reads the state of firewalld and ufw, and of our rules in them.
 firewalld_ipset=$R/etc/firewalld/ipsets/sealcluster.xml
 firewalld_input=$R/etc/firewalld/policies/sealcluster.xml
-firewalld_forward=$R/etc/firewalld/policies/sealcluster-pods.xml
+firewalld_forward=$R/etc/firewalld/policies/sealcluster-route.xml
+firewalld_zone=$R/etc/firewalld/zones/sealcluster-pods.xml
 
 # A firewalld that is about to start counts too: its files are what matters.
 firewalld_on() {
@@ -18,7 +19,7 @@ ufw_on() {
 
 # Prints our rules as the firewalls store them. ufw writes the comment of a rule in hexadecimal: this is "sealcluster".
 stored_rules() {
-	cat "$firewalld_ipset" "$firewalld_input" "$firewalld_forward" 2>/dev/null
+	cat "$firewalld_ipset" "$firewalld_input" "$firewalld_forward" "$firewalld_zone" 2>/dev/null
 	grep -s -h ' comment=7365616c636c7573746572$' "$R/etc/ufw/user.rules"
 	return 0
 }

@@ -24,6 +24,19 @@ policy() {
 	XML
 }
 
+# firewalld 2 applies no policy between two interfaces that have no zone, so the pods need one of their own. A network
+# can be in only one: if somebody has given it one already, that stays.
+put_zone() {
+	[ -e "$firewalld_zone" ] || ! firewall-cmd --permanent --get-zone-of-source="$pods" >/dev/null 2>&1 || return 0
+	put_xml "$firewalld_zone" <<-XML
+		<zone target="ACCEPT">
+		  <description>Written by SealCluster, which removes it when the host is released.</description>
+		  <source address="$pods"/>
+		  <forward/>
+		</zone>
+	XML
+}
+
 # A reload drops what others have not made permanent, in some versions also their iptables rules. So only new policies
 # cause one, and changes of the hosts do not. $S/firewalld has text once firewalld has loaded the policies.
 open_firewalld() {
@@ -35,6 +48,7 @@ open_firewalld() {
 	[ -z "$port" ] || api="<port port=\"$port\" protocol=\"tcp\"/>"
 	policy HOST "$api" | put_xml "$firewalld_input" || return 1
 	policy ANY '' | put_xml "$firewalld_forward" || return 1
+	put_zone || return 1
 	if ! [ -s "$S/firewalld" ] || ! firewall-cmd --ipset=sealcluster --get-entries >in/entries; then
 		firewall-cmd -q --reload && firewall-cmd --info-policy=sealcluster >/dev/null && echo loaded >"$S/firewalld"
 		return
