@@ -19,6 +19,8 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 _ESCAPES = {code: f"\\{code:03o}" for code in (*range(1, 32), *b"!%'\\", *range(127, 256))} | {9: "\\t", 10: "\\n"}
 _RUN = 'eval "shift; $(printf "$1")"'
+_IN_ENGLISH = """/bin/sh -c 'export LC_ALL=C; exec "$@"' sh"""
+"""sudo's refusal for want of a terminal is only recognised in English. `env` in Rust would take sudo's -S for its own."""
 
 
 def quote(value: str) -> str:
@@ -79,7 +81,7 @@ def compose(script: str, become: Become, *, terminal: bool = False, size: int | 
     line = _for_any_shell(body)
     if become.sudo:
         sudo = f"sudo -S -p '??{nonce}'" if asks else "sudo -n"
-        line = f"env LC_ALL=C {sudo} -- {line}"  # its refusal for want of a terminal is only recognised in English
+        line = f"{_IN_ENGLISH} {sudo} -- {line}"
     return Command(
         f"exec {line}",
         f"@@{nonce}".encode(),
