@@ -95,9 +95,10 @@ bench: $(STAMP) ## on a quiet computer: the tests' limits of time, then the prod
 	$(BIN)/pytest -q --limits tests/unit tests/integration tests/e2e
 	$(BIN)/python hack/bench/bench.py
 
-sim: $(STAMP) ## simulated creations and upgrades with faults: make sim SEED=1 RUNS=2000
+sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping operations: make sim SEED=1 RUNS=2000
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS)
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --upgrade
+	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --day-two
 
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200
 	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/test_machine_of_edits.py

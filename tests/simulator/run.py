@@ -11,11 +11,11 @@ import os
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from simulator import random_world, scenarios, specs
+from simulator import day_two, random_world, scenarios, specs
 from simulator.model.images import FAR, NEWER
 from simulator.scenarios import Scenario, sweep
 
@@ -28,6 +28,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--jobs", type=int, default=1, help="number of processes")
     parser.add_argument("--trace", action="store_true", help="print the trace of every failed scenario, and of a single one")
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
+    parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
     parser.add_argument(
         "--crash",
         choices=("create", "scale", "upgrade", "upgrade-far", "take-back", "delete", "restore", "authorities"),
@@ -94,7 +95,7 @@ def _worlds(options: argparse.Namespace) -> int:
             sys.stdout.write(f"BAD {outcome}\n")
             sys.stdout.flush()
     faults = ", ".join(f"{name} {count}" for name, count in sorted(totals.items()))
-    sys.stdout.write(f"{options.runs} worlds in {time.monotonic() - started:.0f} s; faults: {faults}\n")
+    sys.stdout.write(f"{options.runs} scenarios in {time.monotonic() - started:.0f} s; drawn: {faults}\n")
     sys.stdout.write(f"bad seeds: {' '.join(map(str, bad))}\n" if bad else "no bad seed\n")
     return 1 if bad else 0
 
@@ -102,7 +103,8 @@ def _worlds(options: argparse.Namespace) -> int:
 def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, Counter[str]]]:
     """Outcomes in the order of their seeds. Scenarios are independent, so processes can share them."""
     seeds = range(options.seed, options.seed + options.runs)
-    run = partial(random_world.run, upgrade=options.upgrade)
+    run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]]
+    run = day_two.run if options.day_two else partial(random_world.run, upgrade=options.upgrade)
     if options.jobs == 1:
         yield from map(run, seeds)
         return

@@ -1,0 +1,37 @@
+"""Overlapping operations on a running cluster: a sample of `make sim`, and proof that its checks notice defects."""
+
+import pytest
+
+from sealcluster.core import requests
+from sealcluster.engine.records_guard import RecordsGuard
+from sealcluster.phases import etcd_restore
+from simulator import day_two
+
+
+@pytest.mark.parametrize("seed", [12, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (1, 2, 4, 5, 9))])
+def test_overlapping_operations_end_well(seed):
+    assert day_two.run(seed)[0].problems == []
+
+
+async def _no_review(_guard, _view):
+    return False
+
+
+def _only_the_latest(state, annotation, value):
+    return value == requests.latest(state, annotation)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("defect", "seed", "violation"),
+    [
+        ((requests, "is_served", _only_the_latest), 966, "plan etcd-restore: prepare the restore"),
+        ((RecordsGuard, "review", _no_review), 180, "the kubelet on w1 refuses the API server on m1"),
+        ((etcd_restore, "pending_after_restore", lambda _view: ()), 625, "Ready although hosts would join with v1.34.4"),
+    ],
+    ids=["only the latest request is remembered", "old records win", "a restore leaves kubeadm's configuration old"],
+)
+def test_a_defect_is_noticed(monkeypatch, defect, seed, violation):
+    assert day_two.run(seed)[0].problems == []
+    monkeypatch.setattr(*defect)
+    assert violation in "; ".join(day_two.run(seed)[0].problems)

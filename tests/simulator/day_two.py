@@ -1,0 +1,273 @@
+"""Random scenario from a seed: several operations on a running cluster, each begun whether the last has ended or not.
+
+At the end, every machine is switched on and an administrator does what the status says. The cluster must become Ready.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import random
+import re
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from typing import Any
+from unittest import mock
+
+from sealcluster.api import (
+    ACKNOWLEDGE_LOST_ANNOTATION,
+    RESTORE_ANNOTATION,
+    RETIRE_AUTHORITIES_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
+    ROTATE_ENCRYPTION_KEY_ANNOTATION,
+    SNAPSHOT_ANNOTATION,
+    TAKE_OVER_ANNOTATION,
+    SealClusterSpec,
+)
+from sealcluster.api.conditions import Reason
+from sealcluster.core.ports import PKI
+from sealcluster.core.state import StateRecord
+from sealcluster.engine import polling
+from sealcluster.status.report import Report
+from simulator import clock, specs
+from simulator.day_two_checks import Checks
+from simulator.model.images import NEWER
+from simulator.model.machine import Machine
+from simulator.scenarios import Outcome, finish
+from simulator.simulation import Simulation, describe
+
+DAY = 86400.0
+STEP = 5.0
+"""Virtual seconds between two checks of the world. The operator polls at this pace too: most passes only wait."""
+PATIENCE = 2400.0
+"""Virtual seconds within which the cluster must be Ready after the last operation."""
+SETTINGS: dict[str, Any] = {
+    "certificates": {"validity": "30d"},
+    "etcd": {
+        "backup": {
+            "endpoint": "https://s3.example.com",
+            "bucket": "backups",
+            "credentialsSecretRef": {"name": "s3"},
+            "recipients": ["age1" + "q" * 58],
+            "keep": 1,
+        }
+    },
+}
+_ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION})=([^\s;]+)")
+
+
+def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
+    """The numbers of control-plane hosts and workers, and the operations of this seed."""
+    rng = random.Random(f"day-two/{seed}")
+    size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
+    return size, rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
+
+
+def run(seed: int) -> tuple[Outcome, Counter[str]]:
+    """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. Also counts its operations."""
+    size, names = drawn(seed)
+    spec, rng = specs.spec(*size, **SETTINGS), random.Random(f"details/{seed}")
+    outcome = Outcome(seed)
+
+    async def scenario() -> None:
+        sim = Simulation(seed, spec)
+        administrator = Administrator(sim, rng)
+        try:
+            await administrator.create()
+            for name in names:
+                sim.world.note(f"OPERATION {name}")
+                await OPERATIONS[name](administrator)
+                await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
+                administrator.remember()
+            await administrator.repair()
+            outcome.seconds = sim.world.now() - clock.EPOCH
+        except AssertionError as error:
+            outcome.problems.append(str(error))
+        finish(sim, outcome)
+        await sim.end()
+
+    with mock.patch.object(polling, "POLL", STEP):
+        clock.run(scenario(), limit=365 * DAY)
+    return outcome, Counter(names)
+
+
+class Administrator:
+    """A person with a manifest in Git, backups of the management cluster, and the machines' power switches."""
+
+    def __init__(self, sim: Simulation, rng: random.Random) -> None:
+        assert sim.desired is not None
+        self._sim, self._rng, self._checks = sim, rng, Checks(sim)
+        self._spec: dict[str, Any] = sim.desired.spec.dump()
+        self._annotations: dict[str, str] = {}
+        self._commits: list[dict[str, str]] = []
+        """The annotations at earlier times."""
+        self._records: list[tuple[str | None, PKI | None, str | None]] = []
+        """State record, keys and kubeconfig at earlier times."""
+        self._requests = 0
+        sim.on_report = self._checks.report
+
+    async def create(self) -> None:
+        """Create the cluster."""
+        self._sim.management.set("Secret", "s3", {"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key"})
+        await self._sim.run_until(lambda report: report.ready, PATIENCE)
+        self.remember()
+
+    def remember(self) -> None:
+        """Commit the annotations, and back up the management cluster."""
+        management = self._sim.management
+        self._commits.append(dict(self._annotations))
+        self._records.append((management.state, management.pki, management.kubeconfig))
+
+    async def wait(self, seconds: float, until: Callable[[Report], bool] = lambda _report: False) -> bool:
+        """Check the world while time passes. True if a report on the newest manifest has ended the wait."""
+        for _ in range(round(seconds / STEP)):
+            await asyncio.sleep(STEP)
+            self._checks.world()
+            operator = self._sim.operators[-1]
+            assert operator.task is not None
+            assert not operator.task.done(), f"the operator ended: {operator.task.exception()!r}"
+            del operator.reports[:-1]
+            if (report := self._report()) is not None and until(report):
+                return True
+        return False
+
+    async def repair(self) -> None:
+        """End all faults, and do what the status says until the cluster is Ready."""
+        self._sim.world.note("REPAIR")
+        await self.switch_on()
+        for host in self._spec["hosts"]:
+            host["maintenance"] = False
+        self._apply()
+        for _ in range(round(PATIENCE / 30)):
+            if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
+                return
+            self._do_as_asked()
+        raise AssertionError(f"not Ready after the repair; {describe(self._sim.operators[-1].last)}")
+
+    def _do_as_asked(self) -> None:
+        report = self._report()
+        for problem in report.problems if report is not None else ():
+            if asked := dict(_ASKED.findall(problem.remedy)):
+                self._apply(asked)
+            elif problem.reason == Reason.RESTORE_FAILED and f"remove the annotation {RESTORE_ANNOTATION}" in problem.remedy:
+                self._annotations.pop(RESTORE_ANNOTATION, None)
+                self._apply()
+
+    def _report(self) -> Report | None:
+        report, desired = self._sim.operators[-1].last, self._sim.desired
+        return report if report and desired and report.view.generation == desired.generation else None
+
+    def _apply(self, annotations: dict[str, str] | None = None) -> None:
+        self._annotations |= annotations or {}
+        self._sim.world.note(f"apply {self._annotations}")
+        spec = SealClusterSpec.model_validate(copy.deepcopy(self._spec))
+        self._sim.wish(spec, annotations=dict(self._annotations))
+
+    def _new_value(self) -> str:
+        self._requests += 1
+        return str(self._requests)
+
+    def _control_plane(self) -> list[Machine]:
+        return [self._sim.world.machine(h["name"]) for h in self._spec["hosts"] if "control-plane" in h["roles"]]
+
+    # --- operations ---------------------------------------------------------------------------------------------------
+    async def upgrade(self) -> None:
+        """Change to the next minor version, and change a setting."""
+        self._spec["images"][0]["ref"] = NEWER
+        self._spec["kubeadm"] = {"kubelet": {"maxPods": 100 + int(self._new_value())}}
+        self._apply()
+
+    async def take_snapshots(self) -> None:
+        """Ask for snapshots. On one host they may be damaged from now on, so that it keeps older ones."""
+        hosts = self._control_plane()
+        if len(hosts) > 1 and hosts[0].snapshots and self._rng.random() < 0.5:
+            hosts[0].damages_snapshots = True
+        self._apply({SNAPSHOT_ANNOTATION: self._new_value()})
+        await self.wait(20)
+
+    async def restore(self) -> None:
+        """Restore any snapshot that a host has."""
+        if not any(machine.snapshots for machine in self._control_plane()):
+            await self.take_snapshots()
+        names = [f"{m.name}/{snapshot.revision}" for m in self._control_plane() for snapshot in m.snapshots]
+        if names:
+            self._apply({RESTORE_ANNOTATION: f"{self._rng.choice(names)}@{self._new_value()}"})
+
+    async def rotate_authorities(self) -> None:
+        """Ask for new certificate authorities, and perhaps for the end of the former ones."""
+        value = self._new_value()
+        self._checks.rotations += 1
+        retire = {RETIRE_AUTHORITIES_ANNOTATION: value} if self._rng.random() < 0.5 else {}
+        self._apply({ROTATE_AUTHORITIES_ANNOTATION: value, **retire})
+
+    async def rotate_key(self) -> None:
+        """Ask for a new key that encrypts Secrets."""
+        self._apply({ROTATE_ENCRYPTION_KEY_ANNOTATION: self._new_value()})
+
+    async def weeks_pass(self) -> None:
+        """No operator runs until the certificates are due, about to expire, or expired."""
+        await self._sim.operators[-1].kill()
+        await asyncio.sleep(self._rng.choice((21, 27, 40)) * DAY)
+        self._sim.start()
+
+    async def maintenance(self) -> None:
+        """Set a host aside instead of the last one. Validation refuses that for the only control-plane host."""
+        several = len(self._control_plane()) > 1
+        hosts = [h for h in self._spec["hosts"] if not h.get("maintenance") and (several or "worker" in h["roles"])]
+        chosen = self._rng.choice(hosts) if hosts else None
+        for host in self._spec["hosts"]:
+            host["maintenance"] = host is chosen
+        self._apply()
+
+    async def replay_annotations(self) -> None:
+        """Git puts the annotations of an earlier commit back."""
+        earlier = [commit for commit in self._commits if commit not in ({}, self._annotations)]
+        self._annotations = dict(self._rng.choice(earlier)) if earlier else {}
+        self._apply()
+
+    async def old_records(self) -> None:
+        """The management cluster is restored from a backup, or `sealcluster recover` writes the records of one."""
+        management = self._sim.management
+        await self._sim.operators[-1].kill()
+        state, management.pki, management.kubeconfig = self._rng.choice(self._records)
+        assert state is not None
+        management.state = replace(StateRecord.loads(state), from_backup=self._rng.random() < 0.5).dumps()
+        management.version += 1
+        self._sim.start()
+        await self.wait(20)
+        if self._rng.random() < 0.5:
+            self._do_as_asked()
+
+    async def switch_off(self) -> None:
+        """A machine loses power. Sometimes a control-plane host is given up and replaced; it returns all the same."""
+        host = self._rng.choice(self._spec["hosts"])
+        machine, hosts = self._sim.world.machine(host["name"]), self._control_plane()
+        self._sim.world.power_off(machine)
+        first_loss = ACKNOWLEDGE_LOST_ANNOTATION not in self._annotations and "m9" not in self._sim.world.machines
+        if machine in hosts and len(hosts) == 3 and first_loss and self._rng.random() < 0.5:
+            self._spec["hosts"].remove(host)
+            self._spec["hosts"].append(specs.host("m9", 9, "control-plane"))
+            self._apply({ACKNOWLEDGE_LOST_ANNOTATION: f"{machine.name}={machine.machine_id}"})
+
+    async def switch_on(self) -> None:
+        """All machines return, with sound disks."""
+        for machine in self._sim.world.machines.values():
+            machine.damages_snapshots = False
+            self._sim.world.power_on(machine)
+
+
+OPERATIONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "upgrade": Administrator.upgrade,
+    "snapshots": Administrator.take_snapshots,
+    "restore": Administrator.restore,
+    "rotate-authorities": Administrator.rotate_authorities,
+    "rotate-key": Administrator.rotate_key,
+    "renewal": Administrator.weeks_pass,
+    "maintenance": Administrator.maintenance,
+    "replayed-annotations": Administrator.replay_annotations,
+    "old-records": Administrator.old_records,
+    "power-off": Administrator.switch_off,
+    "power-on": Administrator.switch_on,
+}
+"""The order matters: a seed selects by position."""

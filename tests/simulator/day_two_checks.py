@@ -1,0 +1,124 @@
+"""What must hold at every moment of a cluster's life, whatever people do to it. Checked against the model."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import lru_cache
+
+from sealcluster.pki.encryption import encryption_keys
+from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.status.report import Report
+from simulator import invariants, upgrades
+from simulator.model import certificate_texts
+from simulator.model.expiry import API_SERVER_CERTIFICATE
+from simulator.model.kube import ModelKube
+from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, Machine
+from simulator.simulation import Simulation
+
+_keys = lru_cache(maxsize=64)(encryption_keys)
+
+
+@lru_cache(maxsize=256)
+def _accepts(ca: str, certificate: str) -> bool:
+    content = certificate_texts.read(certificate)
+    return certificate_texts.identity(ca) in (content["issuer"], content["link"])
+
+
+class Checks:
+    """Remembers what it has seen, because a loss shows only against the past."""
+
+    def __init__(self, sim: Simulation) -> None:
+        self._sim = sim
+        self._used_keys: set[str] = set()
+        self._newest_backup = 0.0
+        self._authorities: set[str] = set()
+        self.rotations = 0
+        """How often a person has asked for new certificate authorities."""
+
+    def report(self, report: Report) -> None:
+        """Check a report of the operator, and the world at that moment."""
+        invariants.check(self._sim, report)
+        if report.ready:
+            self._record(self._false_ready(report))
+        self.world()
+
+    def world(self) -> None:
+        """Record every violation of this moment."""
+        kube = self._sim.world.kube_of(self._sim.state_id())
+        if kube is None:
+            return
+        members = self._members(kube)
+        servers = [m for m in members if self._sim.world.control_planes.api_up(m, kube, self._sim.world.now())]
+        self._record(self._second_etcd(servers))
+        self._record(self._lost_keys(servers))
+        self._record(self._refused_certificates(members, servers))
+        self._record(self._displaced_backup())
+        self._record(self._repeated_requests())
+
+    def _record(self, violations: Iterator[str]) -> None:
+        for text in violations:
+            if text not in self._sim.world.ledger.violations:
+                self._sim.world.violate(text)
+
+    def _members(self, kube: ModelKube) -> list[Machine]:
+        """Machines of the cluster. What a machine does after it was given up as lost is out of anybody's control."""
+        assert self._sim.desired is not None
+        machines = (self._sim.world.machine(str(host.name)) for host in self._sim.desired.spec.hosts)
+        return [m for m in machines if m.name in kube.nodes and m.files.exists(KUBELET_CERTIFICATE)]
+
+    @staticmethod
+    def _second_etcd(servers: list[Machine]) -> Iterator[str]:
+        clusters = {m.files.text(ETCD_DATA).partition("/")[0] for m in servers}
+        if len(clusters) > 1:
+            yield f"API servers answer from {len(clusters)} etcd clusters"
+
+    def _lost_keys(self, servers: list[Machine]) -> Iterator[str]:
+        """Secrets and snapshots need every key that an API server has ever encrypted with."""
+        found = {m.name: _keys(m.files.text(ENCRYPTION_PATH)) for m in servers}
+        self._used_keys.update(keys[0] for keys in found.values() if keys)
+        for name, keys in found.items():
+            if not self._used_keys <= set(keys):
+                yield f"{name} lacks a key that has encrypted Secrets"
+
+    @staticmethod
+    def _refused_certificates(members: list[Machine], servers: list[Machine]) -> Iterator[str]:
+        for server in servers:
+            for machine in members:
+                if not _accepts(server.files.text(f"{PKI}/ca.crt"), machine.files.text(KUBELET_CERTIFICATE)):
+                    yield f"the API server on {server.name} refuses the kubelet on {machine.name}"
+                if not _accepts(machine.files.text(KUBELET_AUTHORITY), server.files.text(API_SERVER_CERTIFICATE)):
+                    yield f"the kubelet on {machine.name} refuses the API server on {server.name}"
+
+    def _displaced_backup(self) -> Iterator[str]:
+        times = [backup.time for folder in self._sim.store.objects.values() for backup, _ in folder.values()]
+        newest = max(times, default=0.0)
+        if newest < self._newest_backup:
+            yield "the backup with the newest data was deleted"
+        self._newest_backup = newest
+
+    def _repeated_requests(self) -> Iterator[str]:
+        for (name, step, _), count in self._sim.world.ledger.successes.items():
+            if step == "etcd-restore" and count > 1:
+                yield f"{name}: one request has restored etcd {count} times"
+        for machine in self._sim.world.machines.values():
+            if text := machine.files.text(API_SERVER_CERTIFICATE):
+                self._authorities.add(_issuer(text))
+        if len(self._authorities) > self.rotations + 1:
+            yield f"{self.rotations} requests have replaced the certificate authorities {len(self._authorities) - 1} times"
+
+    def _false_ready(self, report: Report) -> Iterator[str]:
+        """Beyond `invariants`: everything runs the spec's version, and the records have the keys in use."""
+        spec, pki = report.view.spec, self._sim.management.pki
+        kube = self._sim.world.kube_of(report.view.state.cluster_id)
+        assert kube is not None and pki is not None
+        version = str(spec.images[0].ref).rpartition(":")[2]
+        yield from upgrades.not_running([self._sim.world.machine(str(h.name)) for h in spec.hosts if not h.maintenance], version)
+        if kube.version != version:
+            yield f"Ready although hosts would join with {kube.version} instead of {version}"
+        if not self._used_keys <= set(_keys(pki.encryption)):
+            yield "Ready although the records lack a key that has encrypted Secrets"
+
+
+@lru_cache(maxsize=64)
+def _issuer(certificate: str) -> str:
+    return str(certificate_texts.read(certificate)["issuer"])
