@@ -35,7 +35,8 @@ class ActionType:
     """Identity within the phase, such as ``join``."""
     title: str
     """Text for people. `{subject}` stands for the action's subject."""
-    stops: Stops = Stops.NOTHING
+    stops: Stops
+    """It has no default, so that no new action passes the gate by oversight."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import JobFailed
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.ops import Guest, Job
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import CLAIMED, JOINED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
@@ -34,8 +34,8 @@ from sealcluster.rules.preflight import CLUSTER, preflight
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
 
-RUN = ActionType("run", "run the commands of {subject}")
-INSTALL = ActionType("install", "install {subject}")
+RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
+INSTALL = ActionType("install", "install {subject}", Stops.NOTHING)
 
 KUBE_PROXY, KUBE_PROXY_PORT = "kube-proxy to start", 10256
 """What the pod network waits for, and the port of kube-proxy's health check."""

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from sealcluster.api import API_VERSION, KIND
 from sealcluster.api.conditions import Reason
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, action_key
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, action_key
 from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -20,8 +20,8 @@ from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 from sealcluster.rules.what_ran import spec_of_snapshot
 
-SAVE = ActionType("save", "store the snapshot of {subject} as a backup")
-DELETE = ActionType("delete", "delete old backups")
+SAVE = ActionType("save", "store the snapshot of {subject} as a backup", Stops.NOTHING)
+DELETE = ActionType("delete", "delete old backups", Stops.NOTHING)
 
 SHORT_COMMAND = 60.0
 """Seconds after its start in which an engine stores no backup, unless somebody waits for it: most commands end before."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import CLAIMED, INITIALIZED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import CHECK, INIT, INIT_CRI, bootstrapped, script_job, script_ran
@@ -12,7 +12,7 @@ from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.join import must_reset
 
-RUN = ActionType("run", "run the {subject} script")
+RUN = ActionType("run", "run the {subject} script", Stops.NOTHING)
 
 
 class Bootstrap(Phase):

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.encryption import missing_keys, restore_keys
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.preflight import blockers, preflight
 
-CREATE = ActionType("create", "create the certificate authorities")
+CREATE = ActionType("create", "create the certificate authorities", Stops.NOTHING)
 
 
 class CertificateAuthorities(Phase):

@@ -35,8 +35,8 @@ from sealcluster.rules.disruption import backing_off, is_stopping, reason_not_to
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.kubeadm_inputs import certificate_policy, node_identity
 
-ISSUE = ActionType("issue", "issue certificates")
-RENEW = ActionType("renew", "renew certificates")
+ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
+RENEW = ActionType("renew", "renew certificates", Stops.NOTHING)
 RESTART = ActionType("restart", "restart the controller manager and the scheduler", Stops.CONTROLLERS)
 RESTART_ALL = ActionType("restart", "restart the controller manager, the scheduler and the API server", Stops.API_SERVER)
 """While the certificate authorities are replaced. An API server looks for a new client certificate every few minutes

@@ -9,7 +9,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.images import image_set
 from sealcluster.core.ops import Claim as ClaimOp
 from sealcluster.core.ops import Job
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import InventoryEntry
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
@@ -19,8 +19,8 @@ from sealcluster.rules.firewall import before_new_hosts
 from sealcluster.rules.node_addresses import changed_addresses
 from sealcluster.rules.preflight import excluded, preflight
 
-CLAIM = ActionType("claim", "claim")
-UPDATE = ActionType("update", "update its record")
+CLAIM = ActionType("claim", "claim", Stops.NOTHING)
+UPDATE = ActionType("update", "update its record", Stops.NOTHING)
 
 
 class Claim(Phase):

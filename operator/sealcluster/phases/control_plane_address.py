@@ -10,14 +10,14 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import HoldAddress, Job
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.certificates import certificates_ready
 
-INSTALL = ActionType("install", "install the service for the control plane's address")
-REMOVE = ActionType("remove", "remove the control plane's address")
-WAIT = ActionType("wait", "take the control plane's address")
+INSTALL = ActionType("install", "install the service for the control plane's address", Stops.NOTHING)
+REMOVE = ActionType("remove", "remove the control plane's address", Stops.NOTHING)
+WAIT = ActionType("wait", "take the control plane's address", Stops.NOTHING)
 
 ADDRESS_JOB = "control-plane-address"
 

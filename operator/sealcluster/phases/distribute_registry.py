@@ -13,7 +13,7 @@ from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.images import VERSION, image_set
 from sealcluster.core.ops import CommitRegistry, Job, PrepareRegistry, RunScript
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.htpasswd import htpasswd
@@ -23,10 +23,10 @@ from sealcluster.rules.environment import REGISTRY_USER, host_env
 from sealcluster.rules.host_removal import PATIENCE
 from sealcluster.rules.names import running_job
 
-SEND = ActionType("send", "send images")
-START = ActionType("start", "start the registry")
-OFFER = ActionType("offer", "offer the root file system to other hosts")
-SYNC = ActionType("sync", "fill the registry")
+SEND = ActionType("send", "send images", Stops.NOTHING)
+START = ActionType("start", "start the registry", Stops.NOTHING)
+OFFER = ActionType("offer", "offer the root file system to other hosts", Stops.NOTHING)
+SYNC = ActionType("sync", "fill the registry", Stops.NOTHING)
 UPLOAD_QUEUE = "upload"
 
 

@@ -15,7 +15,7 @@ from dataclasses import replace
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PutFiles
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.distribute_rootfs import (
@@ -37,11 +37,11 @@ from sealcluster.rules.environment import REGISTRY_USER
 from sealcluster.rules.firewall import after_opening
 from sealcluster.rules.rootfs_files import rootfs_files
 
-SEND = ActionType("send", "send the root file system")
-FETCH = ActionType("fetch", "download the root file system")
-OFFER = ActionType("offer", "offer the root file system to other hosts")
-EXCHANGE = ActionType("exchange", "download the root file system from other hosts")
-INSTALL = ActionType("install", "install the root file system")
+SEND = ActionType("send", "send the root file system", Stops.NOTHING)
+FETCH = ActionType("fetch", "download the root file system", Stops.NOTHING)
+OFFER = ActionType("offer", "offer the root file system to other hosts", Stops.NOTHING)
+EXCHANGE = ActionType("exchange", "download the root file system from other hosts", Stops.NOTHING)
+INSTALL = ActionType("install", "install the root file system", Stops.NOTHING)
 
 EXCHANGE_PORT = 5002
 """Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""

@@ -14,7 +14,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import Job, KeepManifests, PutFiles, RestoreManifests, StartUnits
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.drift_repair import (
@@ -34,10 +34,10 @@ from sealcluster.rules.drift_repair import (
 )
 from sealcluster.rules.rootfs_files import files_digest
 
-START = ActionType("start-units", "start units")
-RESTORE = ActionType("restore-manifests", "restore static pods")
-KEEP = ActionType("keep-manifests", "copy edited static pods")
-REWRITE = ActionType("rewrite-files", "rewrite files")
+START = ActionType("start-units", "start units", Stops.NOTHING)
+RESTORE = ActionType("restore-manifests", "restore static pods", Stops.NOTHING)
+KEEP = ActionType("keep-manifests", "copy edited static pods", Stops.NOTHING)
+REWRITE = ActionType("rewrite-files", "rewrite files", Stops.NOTHING)
 
 
 class DriftRepair(Phase):

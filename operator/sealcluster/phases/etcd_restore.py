@@ -75,20 +75,20 @@ from sealcluster.rules.restore_checks import (
 )
 
 BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
-PREPARE = ActionType("prepare", "prepare the restore")
+PREPARE = ActionType("prepare", "prepare the restore", Stops.NOTHING)
 STOP = ActionType("stop", "stop the control plane", Stops.CLUSTER)
 RETURN = ActionType("return", "return to the earlier static pods", Stops.CLUSTER)
 RESTORE = ActionType("restore", "restore the snapshot", Stops.CLUSTER)
-RECORD = ActionType("record", "record the restored etcd")
+RECORD = ActionType("record", "record the restored etcd", Stops.NOTHING)
 ADD = ActionType("add", "add {subject} to the restored etcd", Stops.CLUSTER)
 START = ActionType("start", "start etcd as a new member", Stops.CLUSTER)
 PROMOTE = ActionType("promote", "make {subject} a voting member of etcd", Stops.CLUSTER)
-END = ActionType("end", "end the restore")
-ABORT = ActionType("abort", "abort the restore")
-RESUME = ActionType("resume", "start the control plane as it was")
-REFRESH = ActionType("refresh", "bring kubeadm's configuration up to date")
-DELETE_NODES = ActionType("delete-nodes", "delete the Nodes of hosts that have left")
-ENCRYPT = ActionType("encrypt", "encrypt all Secrets again")
+END = ActionType("end", "end the restore", Stops.NOTHING)
+ABORT = ActionType("abort", "abort the restore", Stops.NOTHING)
+RESUME = ActionType("resume", "start the control plane as it was", Stops.NOTHING)
+REFRESH = ActionType("refresh", "bring kubeadm's configuration up to date", Stops.NOTHING)
+DELETE_NODES = ActionType("delete-nodes", "delete the Nodes of hosts that have left", Stops.NOTHING)
+ENCRYPT = ActionType("encrypt", "encrypt all Secrets again", Stops.NOTHING)
 
 _JOBS = {
     PREPARE: PREPARE_JOB,

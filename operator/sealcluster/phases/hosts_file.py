@@ -9,12 +9,12 @@ from __future__ import annotations
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import Job, WriteHosts
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import CLAIMED, ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 
-WRITE = ActionType("write", "write /etc/hosts")
+WRITE = ActionType("write", "write /etc/hosts", Stops.NOTHING)
 
 
 class HostsFile(Phase):

@@ -15,7 +15,7 @@ from sealcluster.api.status import HostState
 from sealcluster.core import paths
 from sealcluster.core.errors import TransientError
 from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import JOINED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
@@ -29,9 +29,9 @@ from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
-INIT = ActionType("init", "initialise the control plane")
-RECORD = ActionType("record", "record the new cluster")
-RESET = ActionType("reset", "clean up after the failed attempt")
+INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
+RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
+RESET = ActionType("reset", "clean up after the failed attempt", Stops.NOTHING)
 
 
 class InitControlPlane(Phase):

@@ -21,7 +21,7 @@ from sealcluster.rules.names import API_SERVER, CLOSED_PORTS, JOIN_CONTROL_PLANE
 from sealcluster.rules.preflight import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
-JOIN = ActionType("join", "join the control plane")
+JOIN = ActionType("join", "join the control plane", Stops.NOTHING)
 DROP = ActionType("drop", "remove the stale etcd member of {subject}", Stops.MEMBER)
 
 

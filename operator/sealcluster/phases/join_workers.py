@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sealcluster.api.status import HostState
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import CLAIMED, RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.join import RESET, join, reset
@@ -14,7 +14,7 @@ from sealcluster.rules.names import API_SERVER, CLOSED_PORTS, JOIN_JOB, JOIN_JOB
 from sealcluster.rules.preflight import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
-JOIN = ActionType("join", "join the cluster")
+JOIN = ActionType("join", "join the cluster", Stops.NOTHING)
 
 
 class JoinWorkers(Phase):

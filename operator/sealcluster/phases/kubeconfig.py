@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import is_due, wrong_clock
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import API_SERVER
 
-WRITE = ActionType("write", "write the kubeconfig")
+WRITE = ActionType("write", "write the kubeconfig", Stops.NOTHING)
 
 
 class Kubeconfig(Phase):

@@ -13,15 +13,15 @@ from dataclasses import replace
 from sealcluster.core.authorities import certificates, in_use, rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import ServingRequest
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.renewal import wrong_clock
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import renew_kubelet
 from sealcluster.rules.certificates import KUBELET_TRUST_JOB, kubelet_expired, kubelet_fell_back, successor_digest
 
-APPROVE = ActionType("approve", "approve the kubelet's serving certificate")
-REPLACE = ActionType("replace", "replace the kubelet's certificates")
+APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING)
+REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING)
 
 REPLACE_JOB = "kubelet-expired-certificates"
 ASKS_AGAIN = 60

@@ -12,7 +12,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import ConnectKubelet, Job, PutFiles
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.rules.load_balancer import (
@@ -26,9 +26,9 @@ from sealcluster.rules.load_balancer import (
     other_manifests,
 )
 
-WRITE = ActionType("write", "write the load balancer")
-WAIT = ActionType("wait", "start the load balancer")
-CONNECT = ActionType("connect", "connect kubelet to the load balancer")
+WRITE = ActionType("write", "write the load balancer", Stops.NOTHING)
+WAIT = ActionType("wait", "start the load balancer", Stops.NOTHING)
+CONNECT = ActionType("connect", "connect kubelet to the load balancer", Stops.NOTHING)
 _ADDRESS = re.compile(r"https://[\d.]+:")
 
 

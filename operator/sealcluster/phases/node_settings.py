@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from sealcluster.core.facts import NodeFacts
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
-UPDATE = ActionType("update", "update labels and taints")
+UPDATE = ActionType("update", "update labels and taints", Stops.NOTHING)
 
 Taint = tuple[str, str, str]
 

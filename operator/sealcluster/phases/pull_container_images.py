@@ -8,7 +8,7 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest_items
 from sealcluster.core.ops import Job, RefreshImages
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import bootstrapped
@@ -18,7 +18,7 @@ from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES
 from sealcluster.rules.pull_container_images import PULL, PULL_JOB, pull_digest, pull_op, pulled
 
-REFRESH = ActionType("refresh", "pull changed container images again")
+REFRESH = ActionType("refresh", "pull changed container images again", Stops.NOTHING)
 REFRESH_JOB = "refresh-images"
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sealcluster.core.plan import Action, ActionType, PhasePlan
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ARCHITECTURES, ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.names import PULL_IMAGES
 
-PULL = ActionType("pull", "pull images for {subject}")
+PULL = ActionType("pull", "pull images for {subject}", Stops.NOTHING)
 
 
 class PullImages(Phase):

@@ -41,10 +41,10 @@ from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REPLACE_AUTHORITIES
 from sealcluster.rules.requests import requested
 
-CREATE = ActionType("create", "create new certificate authorities")
-CONTINUE = ActionType("continue", "add the request to the running replacement")
-RENEW = ActionType("renew", "renew the kubelet's certificates")
-RETIRE = ActionType("retire", "drop the former certificate authorities")
+CREATE = ActionType("create", "create new certificate authorities", Stops.NOTHING)
+CONTINUE = ActionType("continue", "add the request to the running replacement", Stops.NOTHING)
+RENEW = ActionType("renew", "renew the kubelet's certificates", Stops.NOTHING)
+RETIRE = ActionType("retire", "drop the former certificate authorities", Stops.NOTHING)
 TRUST = ActionType("trust", "change to the new certificate authorities", Stops.ETCD)
 
 MAINTENANCE = "its maintenance to end"

@@ -12,7 +12,7 @@ from dataclasses import replace
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.images import version_numbers
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_served
 from sealcluster.core.state import EncryptionRecord
 from sealcluster.core.view import ClusterView, HostView
@@ -25,9 +25,9 @@ from sealcluster.rules.encryption import outdated_encryption
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 
-ADD = ActionType("add", "add a new key")
-USE = ActionType("use", "encrypt with the new key")
-ENCRYPT = ActionType("encrypt", "encrypt all Secrets again")
+ADD = ActionType("add", "add a new key", Stops.NOTHING)
+USE = ActionType("use", "encrypt with the new key", Stops.NOTHING)
+ENCRYPT = ActionType("encrypt", "encrypt all Secrets again", Stops.NOTHING)
 
 RELOAD = 90.0
 """Seconds after which an API server has loaded a changed file. It looks once a minute."""

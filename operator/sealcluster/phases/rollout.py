@@ -67,8 +67,8 @@ CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD)
 RUN = ActionType("run", "run the {subject} script", Stops.ETCD)
 TASK = ActionType("task", "run the operating system's task", Stops.ETCD)
 REBOOT = ActionType("reboot", "reboot", Stops.ETCD)
-UNCORDON = ActionType("uncordon", "uncordon")
-RECORD = ActionType("record", "record the new version and settings")
+UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING)
+RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING)
 
 BEGUN = "its update has begun"
 RESTART_JOB = "restart-kube-proxy"

@@ -10,7 +10,7 @@ from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_cl
 from sealcluster.rules.names import running_job
 
 CLEAN = ActionType("clean", "clean the host", Stops.CLUSTER)
-RELEASE = ActionType("release", "release the host")
+RELEASE = ActionType("release", "release the host", Stops.NOTHING)
 GIVE_UP = ActionType("release", "release the host", Stops.CLUSTER)
 
 

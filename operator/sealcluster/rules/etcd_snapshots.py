@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.digest import digest
-from sealcluster.core.plan import ActionType, action_key
+from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.requests import is_served
 from sealcluster.core.updates import RETURNED
 from sealcluster.core.view import INITIALIZED, JOINED, MAX_SKEW, ClusterView, HostView
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 
-TAKE = ActionType("take", "take a snapshot of etcd")
+TAKE = ActionType("take", "take a snapshot of etcd", Stops.NOTHING)
 
 SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB = "etcd-snapshot", "etcd-snapshot-request", "etcd-snapshot-update"
 """Journal steps. The digests of the last two tell which request was served, and before which update of the host the snapshot was taken."""

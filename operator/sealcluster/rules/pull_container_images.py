@@ -5,13 +5,13 @@ from __future__ import annotations
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import PullImages
-from sealcluster.core.plan import ActionType, action_key
+from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.updates import INIT_SCRIPT, UPDATE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.rules.load_balancer import EXTERNAL, balancer_image
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES, digest_role
 
-PULL = ActionType("pull", "pull container images")
+PULL = ActionType("pull", "pull container images", Stops.NOTHING)
 PULL_JOB = "pull"
 
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from sealcluster.core import requests
-from sealcluster.core.plan import Action, ActionType
+from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.view import ClusterView
 
-REFUSE = ActionType("refuse", "record the refusal of a request")
+REFUSE = ActionType("refuse", "record the refusal of a request", Stops.NOTHING)
 
 
 def requested(view: ClusterView, annotation: str) -> str:

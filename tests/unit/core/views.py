@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.facts import ClusterFacts, EtcdFacts, EtcdMember, HostFacts, JournalEntry, NodeFacts, Owner
-from sealcluster.core.plan import Action, ActionType
+from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases import PHASES, TEARDOWN
@@ -16,7 +16,7 @@ BY_NAME = {phase.name: phase for phase in (*PHASES, *TEARDOWN)}
 
 def action(phase, name="do", host="", **more):
     """An action whose title is its name."""
-    return Action(phase, ActionType(name, name), host, **more)
+    return Action(phase, ActionType(name, name, Stops.NOTHING), host, **more)
 
 
 def spec(control_plane=1, workers=0, **more):

@@ -5,10 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sealcluster.core.errors import TerminalError, TransientError
-from sealcluster.core.plan import Action, ActionType
+from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.engine.backoff import LONGEST, PATIENCE, SLOW, SLOW_AUTHENTICATION, delay, failure
 
-ACTION = Action("join-workers", ActionType("join", "join"), "w1")
+ACTION = Action("join-workers", ActionType("join", "join", Stops.NOTHING), "w1")
 
 
 @given(st.integers(1, PATIENCE - 1), st.floats(0, 1))

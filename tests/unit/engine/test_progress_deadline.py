@@ -5,13 +5,13 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.facts import JobFacts
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.engine.progress_deadline import DEADLINE, ProgressDeadline
 from sealcluster.phases import PHASES
 from unit.core.views import spec, view
 
 BY_NAME = {phase.name: phase for phase in PHASES}
-DO = ActionType("do", "do it")
+DO = ActionType("do", "do it", Stops.NOTHING)
 LISTEN = Action("distribute-registry", DO, "m1", waiting_for="the registry to answer", watch=("m1",))
 FETCH = Action("distribute-rootfs", DO, "w1", waiting_for="the parts in the registry")
 READY = Action("kubeconfig", DO, waiting_for="an API server to answer")

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.facts import JobFacts
-from sealcluster.core.plan import Action, ActionType
+from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.engine.planner import Planner
 from sealcluster.engine.scheduler import Scheduler
 from sealcluster.phases import PHASES
@@ -13,7 +13,7 @@ from unit.core.views import spec, view
 
 
 def action(phase, name, **more):
-    return Action(phase, ActionType(name, name), "m1", **more)
+    return Action(phase, ActionType(name, name, Stops.NOTHING), "m1", **more)
 
 
 ORDINARY = action("bootstrap", "run", job="init")

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from sealcluster.api import SealClusterStatus
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.reasons.catalog import CATALOGUE
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.status.builder import make_status
 from sealcluster.status.conditions import summarize
 from sealcluster.status.report import make_report
@@ -47,8 +47,8 @@ def test_a_host_shows_its_first_problem_or_its_first_action():
         Problem("DiskFull", "the disk is full", "w1", "preflight", "free space"),
     )
     running = {
-        "w2": Action("join-workers", ActionType("join", "join"), "w2"),
-        "w2/certificates": Action("certificates", ActionType("request", "request"), "w2"),
+        "w2": Action("join-workers", ActionType("join", "join", Stops.NOTHING), "w2"),
+        "w2/certificates": Action("certificates", ActionType("request", "request", Stops.NOTHING), "w2"),
     }
     result = make_report(cluster, BY_NAME, {"preflight": PhasePlan(problems=problems)}, running, {})
     hosts = {host.name: host for host in make_status(result, SealClusterStatus(), datetime(2026, 1, 31, tzinfo=UTC)).hosts}

@@ -6,7 +6,7 @@ from sealcluster.core.authorities import in_use
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TransientError
 from sealcluster.core.ops import Job, KubeadmJoin, KubeadmReset
-from sealcluster.core.plan import ActionType
+from sealcluster.core.plan import ActionType, Stops
 from sealcluster.core.view import RESET_JOB, ClusterView, HostView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_discovery, render_join
@@ -16,7 +16,7 @@ from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.load_balancer import balancer_files
 from sealcluster.rules.names import JOIN_JOB, JOIN_TIMEOUT, digest_role
 
-RESET = ActionType("reset", "clean up after the failed join")
+RESET = ActionType("reset", "clean up after the failed join", Stops.NOTHING)
 
 TOKEN_TTL = 1800.0
 """Seconds for which a bootstrap token is valid: one join, with room for a slow host."""
