@@ -45,7 +45,7 @@ def test_a_cluster_that_lost_its_quorum_goes_back_to_a_snapshot(site):
 
 @pytest.mark.timeout(3600)
 def test_a_host_that_joins_after_a_restore_from_before_an_upgrade_gets_the_new_version(site):
-    old, new = ((f"kubernetes:{version}", "lab-cni:v1") for version in (PREVIOUS, KUBERNETES))
+    old, new = ((f"rough:{version}", "lab-cni:v1") for version in (PREVIOUS, KUBERNETES))
     here = site(2, images=(old[0], *new))
     state = ("--state", str(here.folder / "state"))
     here.apply(here.document(["m1"], images=old), timeout=1200)

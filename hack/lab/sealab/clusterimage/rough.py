@@ -2,7 +2,7 @@
 
 One compressed layer with tarballs inside. Every label and variable of the format, and every template syntax. A check
 that refuses busy ports. An init script that succeeds only once. An image service in front of containerd, without which
-only names with the registry's host resolve. Commands that fail if the env says so.
+only names with the registry's host resolve. Commands that fail if the env says so. An etcd without etcdutl.
 """
 
 from collections.abc import Iterator
@@ -18,12 +18,13 @@ _RUNTIME = ("containerd", "runc", "docker-registry")
 _LIBRARIES = ("libseccomp2", "libnetfilter-conntrack3", "libmnl0", "libnfnetlink0")
 _NODE_PROGRAMS = ("kubeadm", "kubelet", "kubectl")
 _CRI_PROGRAMS = ("usr/bin/containerd", "usr/bin/containerd-shim-runc-v2", "usr/bin/ctr", "usr/sbin/runc")
+_OLD_ETCDCTL = "v3.5.21"
 
 
 def inputs(version: str) -> list[str]:
     """Returns the image's inputs except its source files."""
     packages = versions(tuple(sorted((*_RUNTIME, *_LIBRARIES))))
-    return [*containers.inputs(version), origin("crishim"), str(sorted(packages.items()))]
+    return [*containers.inputs(version), origin("crishim"), origin("etcdctl", _OLD_ETCDCTL), str(sorted(packages.items()))]
 
 
 def layers(blobs: Blobs, scratch: Path, version: str) -> list[Layer]:
@@ -84,7 +85,8 @@ def _registry_content(blobs: Blobs, version: str) -> Iterator[tuple[str, str, Im
     binaries([*_NODE_PROGRAMS, *containers.CONTROL_PLANE, "kube-proxy"], version)  # one `go build` for all of them
     packer = containers.Packer(blobs)
     for repository, tag in containers.kubeadm_images(version).items():
-        yield repository, tag, containers.for_kubeadm(packer, repository, version)
+        bare = repository == "etcd" and containers.etcd_version(version).startswith(("v3.5.", "v3.6."))
+        yield repository, tag, _etcd(packer, version) if bare else containers.for_kubeadm(packer, repository, version)
     yield "haproxy", "2.6", containers.haproxy(packer)
     yield from ((item.repository, item.tag, item.image) for item in containers.lvscare(blobs))
 
@@ -103,6 +105,14 @@ def _libraries() -> Iterator[Entry]:
             # The loader looks for a name with the major version only.
             name, _, rest = path.name.partition(".so.")
             yield Entry(f"lib/{name}.so.{rest.split('.')[0]}", source=path)
+
+
+def _etcd(packer: containers.Packer, version: str) -> Image:
+    """Returns etcd with the programs of registry.k8s.io/etcd up to 3.6.4-0: only the etcdctl of 3.5 restores snapshots."""
+    programs = binaries(["etcd", "etcdctl"], containers.etcd_version(version))
+    programs = {**programs, f"etcdctl-{_OLD_ETCDCTL[1:]}": binary("etcdctl", _OLD_ETCDCTL)}
+    entries = [Entry(f"usr/local/bin/{name}", source=path, mode=0o755) for name, path in programs.items()]
+    return packer.pack(Settings(env={"PATH": "/usr/local/bin"}), entries)
 
 
 def _cri(blobs: Blobs) -> list[Entry]:
