@@ -9,6 +9,7 @@ import pytest
 
 from sealcluster.api import (
     ACKNOWLEDGE_LOST_ANNOTATION,
+    APPROVE_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
@@ -16,9 +17,11 @@ from sealcluster.api import (
     SNAPSHOT_ANNOTATION,
 )
 from sealcluster.core.authorities import certificates, rotating
+from sealcluster.core.requests import UNLESS_RUNNING
 from sealcluster.core.state import StateRecord
 from sim.lives import cluster, job_runs, live
 from sim.restores import MINUTE, annotate, command_in, has, restore, shown, snapshot, stalled, write
+from sim.updates import images
 
 
 async def served(life, annotation, value):
@@ -175,3 +178,27 @@ def test_retire_ends_the_replacement_on_record_whatever_annotations_are_left(mon
         assert certificates(life.sim.management.pki.ca)[0] == new, "no other replacement has followed"
 
     live(cluster("m1"), scenario)
+
+
+def test_retire_at_once_ends_the_former_authorities_although_git_removes_the_annotations():
+    async def scenario(life):
+        await life.settled()
+        annotate(life, dict.fromkeys((ROTATE_AUTHORITIES_ANNOTATION, RETIRE_AUTHORITIES_ANNOTATION), f"1{UNLESS_RUNNING}"))
+        await life.until(lambda r: r.view.state.rotation.running)
+        await life.wish(life.sim.desired.spec)
+        assert not rotating(life.sim.management.pki)
+
+    live(cluster("m1"), scenario)
+
+
+def test_an_older_approval_that_is_put_back_withdraws_no_newer_one():
+    async def scenario(life):
+        await life.settled()
+        life.sim.wish(cluster("m1", "w1", images=images("v1.35.2"), rollout={"approval": "Manual"}), annotations=in_git)
+        report = await life.until(lambda r: any(p.reason == "AwaitingApproval" for p in r.problems))
+        annotate(life, command_in(report.problems[0].remedy))
+        await life.until(lambda r: r.view.updates.updating)
+        await life.wish(life.sim.desired.spec, annotations=in_git)
+
+    in_git = {APPROVE_ANNOTATION: "0123456789ab"}
+    live(cluster("m1", "w1", images=images()), scenario)

@@ -11,6 +11,7 @@ from dataclasses import replace
 from itertools import count
 
 from sealcluster.api import (
+    APPROVE_ANNOTATION,
     RESTORE_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
@@ -33,6 +34,7 @@ _DIGEST_LENGTH = 16
 def latest(state: StateRecord, annotation: str) -> str:
     """The value with which the latest restore, rotation or round of snapshots began; empty if there was none."""
     values = {
+        APPROVE_ANNOTATION: state.approval,
         RESTORE_ANNOTATION: state.restore.request,
         ROTATE_AUTHORITIES_ANNOTATION: state.rotation.request,
         ROTATE_ENCRYPTION_KEY_ANNOTATION: state.encryption.request,
@@ -91,3 +93,17 @@ def with_refusal(state: StateRecord, annotation: str, refusal: Refusal) -> State
     """A copy in which the value is refused."""
     state = with_served(state, annotation, refusal.value)
     return replace(state, refusals={**state.refusals, annotation: refusal})
+
+
+def with_approval(state: StateRecord, annotations: Mapping[str, str]) -> StateRecord:
+    """A copy that remembers a new approval."""
+    value = annotations.get(APPROVE_ANNOTATION, "")
+    if not value or is_served(state, APPROVE_ANNOTATION, value):
+        return state
+    return replace(with_served(state, APPROVE_ANNOTATION, value), approval=value)
+
+
+def is_approved(state: StateRecord, annotations: Mapping[str, str], updates: str) -> bool:
+    """True if the updates with this digest are approved. An older approval that is put back withdraws none."""
+    value = annotations.get(APPROVE_ANNOTATION, "")
+    return value == updates or (bool(value) and state.approval == updates and is_served(state, APPROVE_ANNOTATION, value))

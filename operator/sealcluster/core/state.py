@@ -176,7 +176,7 @@ class RotationRecord(Record):
     running: bool = False
     """True until the former authorities may be dropped."""
     retire: bool = False
-    """True if a later request has asked to drop them."""
+    """True if a command has asked to drop them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,6 +245,8 @@ class StateRecord(Record):
     encryption: EncryptionRecord = field(default_factory=EncryptionRecord)
     snapshot_request: str = ""
     """Value of the annotation that last asked for snapshots."""
+    approval: str = ""
+    """The latest new value of the annotation that approves updates."""
     served: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By annotation: digests of the values that are never carried out again (`core.requests`)."""
     refusals: Mapping[str, Refusal] = field(default_factory=dict)

@@ -13,6 +13,7 @@ from dataclasses import replace
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import SealError
 from sealcluster.core.plan import PhasePlan
+from sealcluster.core.requests import with_approval
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.action_results import ActionResults
@@ -160,6 +161,7 @@ class Engine:
 
     def _accept(self, record: StateRecord) -> StateRecord:
         desired = self._wanted
+        record = with_approval(record, desired.annotations)
         return record if desired.refused or desired.deleting else with_accepted(record, desired.spec)
 
     def _failing_spec(self) -> SealClusterSpec | None:

@@ -184,7 +184,10 @@ def _begun(view: ClusterView, state: StateRecord) -> StateRecord:
     request = requested(view, ROTATE_AUTHORITIES_ANNOTATION)
     if not request:  # it was recorded before a crash
         return state
-    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=RotationRecord(request, running=True))
+    # A command sets these annotations, and may end, or Git may remove them, before the former CAs can end.
+    retire = request.endswith(UNLESS_RUNNING) and view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == request
+    record = RotationRecord(request, running=True, retire=retire)
+    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=record)
 
 
 def _continued(view: ClusterView, state: StateRecord) -> StateRecord:

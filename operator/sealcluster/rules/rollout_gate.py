@@ -12,7 +12,7 @@ from sealcluster.api.schedule import starts, time_zone
 from sealcluster.core.digest import digest
 from sealcluster.core.images import Revision, version_numbers
 from sealcluster.core.plan import Problem
-from sealcluster.core.requests import unused_value
+from sealcluster.core.requests import is_approved, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.kubernetes_versions import snapshot_from
 from sealcluster.rules.operating_system import task_text
@@ -42,7 +42,7 @@ def _file_settings(view: ClusterView) -> Iterator[str]:
 def missing_approval(view: ClusterView, phase: str) -> Problem | None:
     """What a person has to do before these updates begin; None: nothing."""
     wanted = plan_digest(view)
-    if view.spec.rollout.approval is not Approval.MANUAL or view.annotations.get(APPROVE_ANNOTATION) == wanted:
+    if view.spec.rollout.approval is not Approval.MANUAL or is_approved(view.state, view.annotations, wanted):
         return None
     command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {APPROVE_ANNOTATION}={wanted}"
     text = f"update {wanted} of the hosts waits for its approval"

@@ -6,6 +6,8 @@ import re
 import pytest
 import yaml
 
+from simulator.model import etcd_ops
+from simulator.model.execution import Failed
 from simulator.model.machine import ETCD_DATA
 
 
@@ -60,7 +62,7 @@ def test_after_a_lost_quorum_the_printed_command_restores_the_cluster(cli, tmp_p
 
 
 @pytest.mark.thorough
-def test_a_restore_is_aborted_only_on_request_and_only_before_data_are_replaced(cli):
+def test_a_restore_is_aborted_only_on_request_and_only_before_data_are_replaced(cli, monkeypatch):
     machine = cli.machines("a")["a"]
     assert cli.run().code == 0
     snapshot = json.loads(cli("snapshots", "--take", "-o", "json").out)["snapshots"][0]["name"]
@@ -68,14 +70,18 @@ def test_a_restore_is_aborted_only_on_request_and_only_before_data_are_replaced(
         wrong = cli("restore", *words)
         assert (wrong.code, "pass either --snapshot or --abort" in wrong.err) == (2, True)
 
-    def interrupt(reached):
-        cli("restore", "--snapshot", snapshot, "--yes", "--timeout", "5s")
-        while not reached():
-            assert cli("retry", "--timeout", "5s").code == 1
+    def fail_with(exit_code):
+        async def fail(_run, _op):
+            raise Failed(exit_code, "the disk is broken")
 
-    interrupt(lambda: machine.aside)
+        with monkeypatch.context() as patch:
+            patch.setattr(etcd_ops, "restore_snapshot", fail)
+            assert "the disk is broken" in cli("restore", "--snapshot", snapshot, "--yes", "--timeout", "3m").err
+
+    fail_with(1)
     assert cli("restore", "--abort").code == 0
     assert not machine.restores
-    interrupt(lambda: machine.restores)
+    fail_with(70)
     assert "it may have replaced etcd's data already" in cli("restore", "--abort").err
     assert cli("retry").code == 0
+    assert machine.restores
