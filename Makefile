@@ -74,13 +74,25 @@ test-integration: $(STAMP)
 test-e2e-core: $(STAMP)
 	$(BIN)/pytest -q -m core tests/e2e
 
-# Kubernetes is built before the tests that need it: beside other tests, a build would take half the computer.
 E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 tests/e2e
-e2e: $(STAMP) ## every end-to-end scenario on lab machines (hours), in several labs side by side: make e2e LABS=3
-	@$(LAB) images kubernetes >/dev/null
-	@failed=0; $(E2E) -m alone || failed=1; \
-	$(LAB) images 'kubernetes:*' >/dev/null; \
-	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone' || failed=1; exit $$failed
+E2E_GROUPS = $(shell $(BIN)/python tests/e2e/groups.py)
+# Which groups have passed with exactly these files.
+E2E_PASSED = build/e2e/$(shell { git rev-parse HEAD; git diff HEAD; git ls-files -oz --exclude-standard | xargs -0r cat; } | git hash-object --stdin)
+e2e: $(STAMP) ## end-to-end tests on lab machines, group by group; resumes (hours). One group, in two labs: make e2e GROUP=scaling LABS=2
+ifdef GROUP
+	@[[ " $(E2E_GROUPS) " == *" $(GROUP) "* ]] || { echo "there is no group $(GROUP); choose one of: $(E2E_GROUPS)"; exit 2; }
+	@# Kubernetes is built before the tests that need it: beside other tests, a build would take half the computer.
+	@$(LAB) images $(if $(filter upgrades images,$(GROUP)),'kubernetes:*',kubernetes) >/dev/null
+	@# pytest ends with 5 if a part has no tests.
+	@export E2E_GROUP=$(GROUP); failed=0; $(E2E) -m alone || [ $$? = 5 ] || failed=1; \
+	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone' || [ $$? = 5 ] || failed=1; exit $$failed
+else
+	@passed=$(E2E_PASSED); mkdir -p $$passed; failed=''; for group in $(E2E_GROUPS); do \
+	  if [ -e $$passed/$$group ]; then echo "$$group has passed with these files; to run it again: make e2e GROUP=$$group"; \
+	  elif $(MAKE) --no-print-directory e2e GROUP=$$group; then touch $$passed/$$group; \
+	  else failed="$$failed $$group"; fi; \
+	done; [ -z "$$failed" ] || { echo "failed groups:$$failed"; exit 1; }
+endif
 
 chaos: $(STAMP) ## random faults on real machines while clusters come, change and go: make chaos MINUTES=30 SEED=1
 	CHAOS_MINUTES=$(MINUTES) CHAOS_SEED=$(SEED) $(BIN)/pytest -q -s tests/chaos
