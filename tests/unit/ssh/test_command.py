@@ -72,3 +72,12 @@ def test_without_a_password_sudo_never_asks():
 
 def test_marks_differ_every_time():
     assert compose("true", Become()).mark != compose("true", Become()).mark
+
+
+def test_sudo_gets_its_options_in_english_and_not_through_env(tmp_path):
+    """`env` of the Rust coreutils takes -S for its own option, wherever it stands."""
+    for name, text in {"env": "exit 125", "sudo": 'echo "$LC_ALL $1"'}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    line = compose("true", Become(True, "hunter22")).line
+    assert subprocess.check_output(["/bin/sh", "-c", line], env={"PATH": str(tmp_path), "LC_ALL": "POSIX"}) == b"C -S\n"
