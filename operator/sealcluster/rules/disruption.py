@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
@@ -260,12 +261,19 @@ def _joining(view: ClusterView) -> HostView | None:
 def third_member(view: ClusterView) -> HostView | None:
     """The host that must join before either of etcd's two members may stop; None if there is no such host.
 
-    No host joins while the control plane changes its certificate authorities, so that change goes first.
+    No host joins while the control plane changes its certificate authorities, so that change goes first. Nor can one
+    join before the first host is upgraded. A cluster that has lost a member then waits for a person; one that had two
+    all along pauses for that upgrade, as for any other.
     """
     voters = {member.name for member in etcd_state(view).voters}
     if len(voters) != 2 or not voters <= {h.name for h in view.control_plane} or distrustful(view):
         return None
-    return _joining(view)
+    joining = _joining(view)
+    if joining is None or not view.updates.outdated_control_plane:
+        return joining
+    can_join = view.cluster.kubeadm_version in ("", view.version)  # empty until it is observed
+    lost_one = bool(view.annotations.get(ACKNOWLEDGE_LOST_ANNOTATION))
+    return joining if (can_join or lost_one) and not view.updates.ahead else None
 
 
 def backing_off(view: ClusterView, action: Action) -> bool:

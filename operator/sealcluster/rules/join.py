@@ -25,7 +25,7 @@ def _joins_first(view: ClusterView, host: HostView) -> bool:
     """True for the third member of etcd that an upgrade waits for, once kubeadm would give it the spec's version."""
     if not host.is_control_plane or third_member(view) is None or view.cluster.kubeadm_version != view.version:
         return False
-    return not view.updates.ahead and not reason_not_to_disrupt(view, host, Stops.MEMBER)
+    return not reason_not_to_disrupt(view, host, Stops.MEMBER)
 
 
 def waiting_for_cluster(view: ClusterView, host: HostView) -> str:
