@@ -141,12 +141,11 @@ def test_nothing_stops_for_a_restore_that_cannot_succeed(fault, reason):
         await life.settled()
         request = await snapshot(life)
         life.work()
-        annotate(life, {RESTORE_ANNOTATION: request})
-        await life.until(lambda r: r.view.state.restore.running)
         if fault == "damaged":
             life.machine("m1").snapshot_contents.clear()
         else:
             life.machine("m3").files.full = True
+        annotate(life, {RESTORE_ANNOTATION: request})
         assert reason in await stalled(life, "refused")
         life.machine("m3").files.full = False
         await asyncio.sleep(20 * MINUTE)
