@@ -14,6 +14,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
 TRACES = "/usr/bin/kubelet /usr/bin/containerd /usr/bin/registry /etc/containerd /var/lib/containerd /run/containerd /var/lib/kubelet"
 TRACES += " /etc/kubernetes /var/lib/etcd /etc/registry /var/lib/registry /opt/containerd /var/log/pods /etc/crictl.yaml"
+DATA = {"/etc/kubernetes", "/var/lib/etcd", "/var/lib/kubelet", "/var/log/pods"}
+"""SealCluster removes these itself, not the image: they may be links to another disk, or hold data of others."""
 
 
 @pytest.fixture(scope="module")
@@ -59,18 +61,20 @@ def test_crictl_works_with_the_images_runtime(hand: ByHand) -> None:
     status = json.loads(machine.exec("crictl inspecti sealos.hub:5000/pause:3.10.1").stdout)["status"]
     assert status["id"] == pause["id"]
     assert machine.exec("crictl inspecti no/such:image", check=False).returncode == 1
-    conditions = {one["type"]: one["status"] for one in json.loads(machine.exec("crictl info").stdout)["status"]["conditions"]}
-    assert conditions == {"RuntimeReady": True, "NetworkReady": True}
+    conditions = {one["type"]: one for one in json.loads(machine.exec("crictl info").stdout)["status"]["conditions"]}
+    deprecated = json.loads(conditions.pop("ContainerdHasNoDeprecationWarnings").get("message") or "{}")
+    assert deprecated.keys() <= {"io.containerd.deprecation/cgroup-v1"}, "only the computer's kernel may be the cause"
+    assert {kind: one["status"] for kind, one in conditions.items()} == {"RuntimeReady": True, "NetworkReady": True}
     assert machine.exec("crictl frobnicate", check=False).returncode == 3
 
 
-def test_clean_leaves_nothing(hand: ByHand) -> None:
+def test_clean_leaves_nothing_but_the_data(hand: ByHand) -> None:
     """Runs last, because it removes the cluster. Without `kubeadm reset`, as on a machine where that fails."""
     machine = hand.machine
     for label in ("clean-registry", "clean"):
         hand.script(label)
     left = machine.exec(f"ls -d {TRACES} 2>/dev/null", check=False).stdout.decode()
-    assert left == ""
+    assert set(left.split()) == DATA
     processes = machine.exec("cat /proc/[0-9]*/comm").stdout.decode().split()
     assert not {"kubelet", "containerd", "containerd-shim", "etcd", "kube-apiserver", "pause", "coredns", "registry"} & set(processes)
     assert b"containerd" not in machine.exec("cat /proc/mounts").stdout
