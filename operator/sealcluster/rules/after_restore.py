@@ -77,7 +77,9 @@ def _belongs_to(view: ClusterView, host: HostView | None) -> bool:
     if host.facts is None or running_job(host, JOINED):
         return True
     entry, taken = host.facts.journal.get(JOINED), view.state.restore.snapshot_time
-    joined_later = entry is not None and 0 < taken < entry.time - host.facts.skew
+    if not taken:  # a rebuild: new machines take over the Nodes of the lost ones, with what people have set on them
+        return True
+    joined_later = entry is not None and taken < entry.time - host.facts.skew
     return view.joined(host) and not joined_later
 
 
