@@ -99,7 +99,7 @@ async def test_a_pod_that_fails_slowly_or_only_twice_may_be_waiting_for_etcd(m1,
 
 
 async def test_it_is_named_when_kubeadm_gives_up(m1):
-    prepare(m1, then="echo timed out; sleep 3; exit 1", seconds=20, said="F0101 context deadline exceeded\n")
+    prepare(m1, then="echo timed out; exit 1", seconds=20, said="F0101 context deadline exceeded\n")
     assert (await do(m1, INIT)).log.endswith("kube-apiserver keeps crashing (exit code 1): F0101 context deadline exceeded")
 
 

@@ -22,6 +22,8 @@ mkdir -p @ROOT@/etc/kubernetes/manifests @ROOT@/etc/kubernetes/tmp/kubeadm-backu
 echo new >@ROOT@/etc/kubernetes/manifests/kube-apiserver.yaml
 exit "$(cat @ROOT@/code 2>/dev/null || echo 0)"
 """
+WATCHING = "crictl ps -q --label io.kubernetes.pod.namespace=kube-system -a"
+"""The look for crashing pods. It changes nothing, and runs the more often the longer kubeadm takes."""
 
 
 @pytest.fixture
@@ -45,7 +47,7 @@ def calls(m1):
         file = m1.file("/calls")
         lines = file.read_text().splitlines() if file.exists() else []
         file.unlink(missing_ok=True)
-        return lines
+        return [line for line in lines if not line.startswith(WATCHING)]
 
     return read
 

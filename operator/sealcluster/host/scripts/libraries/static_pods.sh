@@ -25,7 +25,11 @@ watching_pods() {
 	watched_rc=$?
 	kill_tree "$watcher"
 	wait "$watcher" 2>/dev/null
-	[ "$watched_rc" != 0 ] || await_doubtful_pods
+	if [ "$watched_rc" = 0 ]; then
+		await_doubtful_pods
+	elif ! [ -s in/pods/crashing ]; then
+		look_at_pods # at what has failed since the watcher's last look
+	fi
 	[ "$watched_rc" != 0 ] || [ -s in/pods/crashing ] || return 0
 	[ -s in/pods/crashing ] && read -r crashed <in/pods/crashing || crashed=$(pod_that_ended_twice)
 	[ -n "$crashed" ] || return "$watched_rc"
