@@ -72,7 +72,8 @@ def test_our_upgrade_of_a_users_v1beta3_document_is_kubeadms_own(kubeadm, tmp_pa
     done = run(kubeadm, "config", "migrate", "--old-config", old, "--new-config", new)
     assert done.returncode == 0, done.stderr
     migrated = {document["kind"]: document for document in yaml.safe_load_all(new.read_text())}
-    ours = {d["kind"]: d for d in yaml.safe_load_all(render_init(cluster(34, user_documents=USER), NODE))}
+    direct = render_init(cluster(34, user_documents=USER), NODE).replace("v1.34.4", KUBERNETES)
+    ours = {d["kind"]: d for d in yaml.safe_load_all(direct)}
     for kind in ("InitConfiguration", "ClusterConfiguration"):
         for name in ("certificateValidityPeriod", "caCertificateValidityPeriod"):
             ours[kind].pop(name, None)  # not expressible in v1beta3
