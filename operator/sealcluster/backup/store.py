@@ -77,7 +77,8 @@ class S3Backups:
     async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
         """See `core.ports.Backups`."""
         with _explained(f"deleting backups in {target.url} at {target.endpoint}"):
-            await obstore.delete_async(await self._open(target), list(names))
+            # This may be a command's last step. The library's own thread would abort a process that ends right after an asynchronous call.
+            await asyncio.to_thread(obstore.delete, await self._open(target), list(names))
 
     async def _open(self, target: BackupTarget) -> S3Store:
         if not self._trusted and not is_listed(URL(target.endpoint), self._plain_http):
