@@ -55,6 +55,8 @@ check: $(STAMP) ## format, lint, types, import contracts, generated files, a sam
 	$(BIN)/python hack/gen_argocd.py --check
 	$(BIN)/python hack/gen_screens.py --check
 	$(SITE)
+	@# The tests that run later, or only by hand, must at least import.
+	$(BIN)/pytest -qq --collect-only tests/integration tests/e2e tests/chaos tests/conformance | sed '/: [0-9]*$$/d'
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run sample tests/unit tests/sim
 
 fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ=2000

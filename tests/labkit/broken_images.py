@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-from sealab.clusterimage import kubernetes
 from sealab.clusterimage.builder import ClusterImage, build
 from sealab.oci import Blobs, Entry, Layer, Settings, image, layer, tree, write_layout, write_registry
 from sealab.oci.images import Descriptor, link_or_copy
@@ -14,8 +13,9 @@ def with_broken(program: str, folder: Path) -> ClusterImage:
     base, blobs = build("kubernetes", KUBERNETES), Blobs(folder / "blobs")
     stored = Blobs(base.layout / "blobs" / "sha256")
     manifest = stored.read_json(base.digest)
+    config = stored.read_json(manifest["config"]["digest"])
     layers = []
-    for item, diff_id in zip(manifest["layers"], stored.read_json(manifest["config"]["digest"])["rootfs"]["diff_ids"], strict=True):
+    for item, diff_id in zip(manifest["layers"], config["rootfs"]["diff_ids"], strict=True):
         link_or_copy(stored.path(item["digest"]), blobs.path(item["digest"]))
         layers.append(Layer(Descriptor(item["mediaType"], item["digest"], item["size"]), diff_id))
 
@@ -24,6 +24,8 @@ def with_broken(program: str, folder: Path) -> ClusterImage:
     write_registry(blobs, [(program, KUBERNETES, broken)], folder / "registry")
     layers.append(layer(blobs, tree(folder / "registry", "registry", keep_modes=False), "none"))
 
-    ref, built = f"broken-{program}:{KUBERNETES}", image(blobs, layers, kubernetes.settings(KUBERNETES))
+    env = dict(item.split("=", 1) for item in config["config"]["Env"])
+    settings = Settings(cmd=config["config"].get("Cmd", ()), env=env, labels=config["config"]["Labels"])
+    ref, built = f"broken-{program}:{KUBERNETES}", image(blobs, layers, settings)
     write_layout(blobs, {ref: built}, folder / "layout")
     return ClusterImage(ref, built.digest, folder / "layout", folder / "no-archive")
