@@ -21,34 +21,41 @@ validation:
   links: {not_found: warn, anchors: warn, absolute_links: warn, unrecognized_links: warn}
 nav:
 - Home: index.md
-- Begin:
-  - Is SealCluster for you?: choosing.md
+- Disaster recovery: disaster-recovery.md
+- Start:
+  - Support and limits: choosing.md
   - Quickstart: quickstart.md
   - Concepts: concepts.md
   - Coming from sealos: from-sealos.md
-- Use:
-  - Command line: cli.md
+- Install:
+  - Releases: releases.md
   - The operator: operator.md
-  - Live page: ui.md
-  - Operations: operations.md
-  - Backups: backups.md
-  - Disaster recovery: disaster-recovery.md
-  - Upgrades and settings: upgrades.md
-  - Upgrading SealCluster: upgrading.md
-  - GitOps: gitops.md
   - Air gap: airgap.md
+  - GitOps: gitops.md
+  - Upgrading SealCluster: upgrading.md
+- Operate:
+  - Hosts: hosts.md
+  - SSH: ssh.md
+  - Control-plane address: control-plane-address.md
+  - Hardening: security.md
+  - Change a running cluster: operations.md
+  - Upgrades and settings: upgrades.md
+  - Certificates: certificates.md
+  - Backups: backups.md
+  - Delete a cluster: delete.md
+  - Live page: ui.md
   - Troubleshooting: troubleshooting.md
   - Runbooks: runbooks.md
-- Images:
-  - Hosts: hosts.md
-  - Cluster images: images.md
-  - Making a cluster image: making-images.md
 - Reference:
+  - Command line: cli.md
   - API: api.md
   - Reasons: reasons.md
   - Metrics: metrics.md
-- Inside:
-  - Architecture: architecture.md
-  - Security: security.md
+  - Cluster images: images.md
+  - Making a cluster image: making-images.md
   - Performance: performance.md
+- Develop:
+  - Architecture: architecture.md
+  - Threat model: threat-model.md
   - Simulation: simulation.md
+  - Tests on lab machines: testing.md

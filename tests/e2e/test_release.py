@@ -14,7 +14,7 @@ from sealimage.build import version
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(5400)]
 
-PAGE = [block.text for block in blocks(ROOT / "docs/quickstart.md") if block.language == "sh"]
+PAGE = [block.text for page in ("releases.md", "quickstart.md") for block in blocks(ROOT / "docs" / page) if block.language == "sh"]
 
 
 def shown(beginning, *changes):

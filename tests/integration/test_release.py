@@ -131,8 +131,8 @@ def test_krew_finds_a_program_that_needs_no_python(released: Release, tmp_path: 
 
 
 def test_pip_installs_the_wheel(released: Release, tmp_path: Path) -> None:
-    """With the commands of the quickstart."""
-    (commands,) = [block.text for block in blocks(wheels.ROOT / "docs/quickstart.md") if block.text.startswith("python3 -m venv")]
+    """With the commands of the page about releases."""
+    (commands,) = [block.text for block in blocks(wheels.ROOT / "docs/releases.md") if block.text.startswith("python3 -m venv")]
     done = run("sh", "-ec", f"cd {released.folder}\n{commands}", env={"HOME": str(tmp_path)}, timeout=900)
     assert done.stdout.decode().splitlines()[-1] == f"sealcluster {VERSION}"
 
@@ -157,7 +157,7 @@ def test_a_signature_is_valid_for_one_digest_only(tmp_path: Path) -> None:
 
 def commands(program: str) -> list[str]:
     """Returns the commands of the page on how to verify a release."""
-    return re.findall(rf"^{program} .*$", (wheels.ROOT / "docs/security.md").read_text(), re.MULTILINE)
+    return re.findall(rf"^{program} .*$", (wheels.ROOT / "docs/releases.md").read_text(), re.MULTILINE)
 
 
 def test_openssl_verifies_the_checksums(released: Release, tmp_path: Path) -> None:

@@ -50,7 +50,7 @@ class ReplaceEncryptionKey(Phase):
             return PhasePlan(problems=(self._problem(why, ask_again(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)),) if why else ())
         names = key_names(view.pki.encryption) if view.pki.encryption else ()
         if why := _why_not(view, names):
-            remedy = f"replace it by hand (docs/operations.md), or remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
+            remedy = f"replace it by hand (docs/security.md), or remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
             actions = () if record.key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why)
             return PhasePlan(actions, (self._problem(why, remedy),))
         if record.key not in names:

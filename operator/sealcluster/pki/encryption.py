@@ -1,6 +1,6 @@
 """The keys with which API servers encrypt Secrets in etcd, as Kubernetes' own EncryptionConfiguration.
 
-People rotate the keys by editing it (docs/operations.md). So it is stored as they know it, and checked whenever it is read.
+People rotate the keys by editing it (docs/security.md). So it is stored as they know it, and checked whenever it is read.
 """
 
 from __future__ import annotations

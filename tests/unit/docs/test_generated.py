@@ -1,6 +1,7 @@
 """Pages and pictures that come from code are up to date, and a difference is noticed."""
 
 import importlib.util
+import re
 import sys
 from pathlib import Path
 from types import ModuleType
@@ -9,6 +10,8 @@ from xml.etree import ElementTree
 import pytest
 
 from labkit.manifests import ROOT
+from sealcluster.api.conditions import Reason
+from sealcluster.api.crd import crd
 
 PAGES = {"gen_api": "api.md", "gen_reasons": "reasons.md"}
 
@@ -36,6 +39,34 @@ def test_a_difference_is_noticed(name: str, tmp_path: Path, monkeypatch: pytest.
         assert module.main() == code
     (tmp_path / "page.md").write_text(module.text() + "more")
     assert module.main() == 1
+
+
+def test_the_links_of_the_api_page_lead_to_every_field() -> None:
+    """An object that several fields share is listed once, so each of them must link there."""
+    parts = re.split(r"^## (.*)$", load("gen_api").text(), flags=re.MULTILINE)
+    sections = {re.sub(r"\W", "", title).lower(): body for title, body in zip(parts[1::2], parts[2::2], strict=True)}
+    references = {"Secret": {"name"}, "Secret key": {"name", "key"}, "ConfigMap key": {"name", "key"}}
+
+    def check(anchor: str, fields: dict) -> None:
+        rows = re.findall(r"^\| \[?`(\w+)`(?:\]\(#(\w+)\))? \| ([^|]*) \|", sections[anchor], flags=re.MULTILINE)
+        assert [name for name, _, _ in rows] == list(fields), anchor
+        for name, target, kind in rows:
+            inner = fields[name].get("items", fields[name]).get("properties")
+            if target:
+                check(target, inner)
+            elif inner:
+                (common,) = re.findall(r"\[(.*)\]\(#common-types\)", kind)
+                assert set(inner) == references[common]
+                assert common.startswith("ConfigMap") == name.startswith("configMap")
+
+    root = crd()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]
+    for part in ("spec", "status"):
+        check(part, root[part]["properties"])
+
+
+def test_every_reason_has_an_anchor_of_its_own() -> None:
+    headings = [title.lower() for title in re.findall(r"^#+ (.*)$", load("gen_reasons").text(), flags=re.MULTILINE)]
+    assert [reason for reason in Reason if headings.count(reason.value.lower()) != 1] == []
 
 
 def test_another_output_asks_for_another_picture(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -87,6 +87,13 @@ def test_files_that_pages_name_exist() -> None:
     assert len(found) > 10
 
 
+def test_pages_that_the_product_and_the_chart_name_exist() -> None:
+    files = [*(ROOT / "operator").rglob("*.py"), *(path for path in (ROOT / "charts").rglob("*") if path.is_file())]
+    named = {name for path in files for name in re.findall(r"\bdocs/([\w-]+\.md)", path.read_text())}
+    assert {name for name in named if not (DOCS / name).exists()} == set()
+    assert named >= {"reasons.md", "runbooks.md"}
+
+
 def test_pages_name_the_current_release() -> None:
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
     named = re.compile(r"sealcluster(?:-[a-z]+)?[:-](\d+\.\d+\.\d+)")
