@@ -3,6 +3,8 @@
 The tests share one machine. Each also runs alone.
 """
 
+import time
+
 import pytest
 
 from labkit.broken_images import with_broken
@@ -45,13 +47,24 @@ def failure(here, words):
     return found
 
 
+def seconds_since_start(here, container, applied):
+    """Seconds since the runtime first created this container after an apply. Its first crash comes later still."""
+    log = here.site.lab.machines["m1"].exec(f"journalctl -u containerd -o short-unix --since @{applied:.0f}").stdout.decode()
+    first = next(line for line in log.splitlines() if "CreateContainer" in line and container in line)
+    seconds = time.time() - float(first.split()[0])
+    print(f"{container} was named {seconds:.1f} s after its first start")  # noqa: T201 - a measurement, shown with -s
+    return seconds
+
+
 def runs(here, container):
     return bool(here.site.lab.machines["m1"].exec(f"crictl ps -q --name '^{container}$'", check=False).stdout)
 
 
-def test_a_creation_with_a_broken_image_then_with_a_wrong_flag(here, tmp_path):
+def test_a_creation_with_a_broken_image_then_with_a_wrong_flag(here, tmp_path, limit):
+    applied = time.time()
     apply(here, broken(here, "kube-apiserver", tmp_path))
     assert failure(here, "exec format error")["reason"] == "KubeadmInitFailed"
+    limit(seconds_since_start(here, "kube-apiserver", applied), 30, "naming the crash")
     apply(here, kubeadm=WRONG_FLAG)
     failure(here, "unknown flag: --no-such-flag")  # only the repaired API server can say that
     apply(here)
@@ -59,13 +72,15 @@ def test_a_creation_with_a_broken_image_then_with_a_wrong_flag(here, tmp_path):
     assert "CheckScriptFailed" not in {event["reason"] for event in here.events()}
 
 
-def test_a_wrong_flag_in_a_running_cluster_is_rolled_back(here):
+def test_a_wrong_flag_in_a_running_cluster_is_rolled_back(here, limit):
     apply(here)
     here.ready(seconds=900)
     since = here.get()["status"].get("lastFailure")
+    applied = time.time()
     apply(here, kubeadm=WRONG_FLAG)
     here.told("another failure", lambda: here.get()["status"].get("lastFailure") not in (None, since), 900)
     failure(here, "unknown flag: --no-such-flag")
+    limit(seconds_since_start(here, "kube-apiserver", applied), 30, "naming the crash")
     apply(here)
     here.ready(seconds=900)
     assert b"no-such-flag" not in here.site.lab.machines["m1"].exec("cat /etc/kubernetes/manifests/kube-apiserver.yaml").stdout

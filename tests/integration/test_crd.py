@@ -51,6 +51,13 @@ def test_bad_example_is_refused_by_name(seal_plane: Plane, entry: dict[str, Any]
     assert status in {400, 422}, answer
     assert entry["field"] in answer["message"]
     assert entry.get("says", "") in answer["message"]
+    assert "should match" not in answer["message"], "a regular expression is no explanation"
+
+
+def test_a_name_with_a_dot_is_refused_in_words(seal_plane: Plane) -> None:
+    status, answer = send(seal_plane, "POST", f"{COLLECTION}?dryRun=All", {**manifest(), "metadata": {"name": "a.b"}})
+    assert status == 422
+    assert "must consist of lower-case letters, digits and '-'" in causes(answer)["metadata.name"]
 
 
 def test_defaults_are_those_of_the_models(seal_plane: Plane) -> None:

@@ -250,6 +250,29 @@ async def test_only_load_balancers_that_are_on_the_host_are_probed(m1):
             assert (facts.answers, facts.unanswered) == ({("127.0.0.1", port) for port in answers}, frozenset())
 
 
+@pytest.mark.parametrize(
+    ("container", "log", "crash"),
+    [
+        ("haproxy 2 1 ", "echo cannot bind >&2; echo Exiting.", "haproxy keeps crashing (exit code 1): cannot bind / Exiting."),
+        ("haproxy 1 128 exec format error", "echo no log >&2; exit 1", "haproxy keeps crashing (exit code 128): exec format error"),
+        ("haproxy 0 1 ", "echo failed once", ""),
+        ("haproxy 3 0 ", "echo running", ""),
+        ("haproxy 3 143 ", "echo being replaced", ""),
+    ],
+)
+async def test_the_container_of_a_silent_load_balancer_is_looked_at(m1, container, log, crash):
+    m1.file("/etc/kubernetes/manifests").mkdir(parents=True)
+    m1.file("/etc/kubernetes/manifests/haproxy.yaml").touch()
+    answers = f"pods*component=haproxy) echo p1 ;; ps*p1) echo c2; echo c1 ;; inspect*c2) echo '{container}' ;; logs*c2) {log} ;;"
+    m1.box.tool("crictl", f'#!/bin/sh\ncase "$*" in {answers} esac\n')
+    with socket.socket() as balancer:
+        balancer.bind(("127.0.0.1", 0))
+        query = FactsQuery(balancers=((*balancer.getsockname(), "haproxy.yaml"),))
+        assert (await m1.port().facts(query)).balancer_crash == crash
+        balancer.listen()
+        assert (await m1.port().facts(query)).balancer_crash == ""
+
+
 async def test_start_up_files_may_print_what_they_like(m1, tmp_path):
     m1.sshd.stop()
     m1.sshd.extra = "ForceCommand printf 'Welcome \\377\\n=abc end\\n'; exec /bin/sh -c \"$SSH_ORIGINAL_COMMAND\""

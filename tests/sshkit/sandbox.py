@@ -129,6 +129,17 @@ class Sandbox:
         (self.bin / name).write_text(text)
         (self.bin / name).chmod(0o755)
 
+    def hide(self, name: str) -> None:
+        """Take a command off the scripts' PATH, also if this computer has it. Only ports that are opened afterwards notice."""
+        (self.bin / name).unlink(missing_ok=True)
+        others = self.bin.with_name(f"without-{name}")
+        others.mkdir()
+        folders = [Path(folder) for folder in reversed(self.layout.path.split(":")[1:])]
+        for found, program in {program.name: program for folder in folders for program in folder.glob("*")}.items():
+            if found != name:
+                (others / found).symlink_to(program)
+        self.layout = Layout(prefix=str(self.root), path=f"{self.bin}:{others}")
+
     def started(self) -> list[str]:
         """Started units in order."""
         history = self.units / "history"

@@ -39,7 +39,6 @@ spec:
               name:
                 type: string
                 maxLength: 63
-                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
           spec:
             description: Desired state of the cluster.
             properties:
@@ -53,16 +52,20 @@ spec:
                     name:
                       description: Name of the image in this SealCluster. spec.configs and the status refer to it.
                       maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
+                        message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
                     ref:
                       description: 'Reference of the image: the built-in kubernetes:vX.Y.Z or flannel:vX.Y.Z, registry/repository:tag,
                         registry/repository@sha256:…, oci-archive:FILE or docker-archive:FILE. The operator reads files only
                         from its own archive directory.'
                       maxLength: 1024
                       minLength: 1
-                      pattern: ^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$
                       type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^((oci|docker)-archive:[^\\s:,]+(:[^\\s,]+)?|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$")
+                        message: must be an image such as registry.example/kubernetes:v1.34.4 (without https://) or oci-archive:FILE
                     recipe:
                       maximum: 999999
                       minimum: 1
@@ -120,8 +123,11 @@ spec:
                     name:
                       description: Name of the Secret, in the namespace of the SealCluster.
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                        message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                          or digit
                   required:
                   - name
                   type: object
@@ -138,8 +144,11 @@ spec:
                         change it, the host is removed from the cluster and joins again. You can reuse a name for another
                         machine once the previous machine has been released.
                       maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                        message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                          or digit
                     address:
                       description: IPv4 address at which SealCluster reaches the host over SSH. To change it for a joined
                         host, set nodeIP to the previous value.
@@ -185,17 +194,23 @@ spec:
                       properties:
                         user:
                           maxLength: 32
-                          pattern: ^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$
                           type: string
                           description: Overrides spec.ssh.user for this host.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
+                            message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with a
+                              digit'
                         credentialsSecretRef:
                           description: Overrides spec.ssh.credentialsSecretRef for this host.
                           properties:
                             name:
                               description: Name of the Secret, in the namespace of the SealCluster.
                               maxLength: 253
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
                           required:
                           - name
                           type: object
@@ -214,13 +229,18 @@ spec:
                                 name:
                                   description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
                                   maxLength: 253
-                                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
+                                  x-kubernetes-validations:
+                                  - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                    message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
+                                      a letter or digit
                                 key:
                                   description: Key in the Secret or ConfigMap.
                                   maxLength: 253
-                                  pattern: ^[-._a-zA-Z0-9]+$
                                   type: string
+                                  x-kubernetes-validations:
+                                  - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                    message: must consist of letters, digits, '-', '_' and '.'
                               required:
                               - key
                               - name
@@ -243,8 +263,11 @@ spec:
                             address:
                               description: IPv4 address or DNS name of the jump host.
                               maxLength: 253
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
                             port:
                               default: 22
                               description: 'Port of the SSH server on the jump host. Default: 22.'
@@ -255,8 +278,11 @@ spec:
                               default: root
                               description: 'Login name on the jump host. Default: root.'
                               maxLength: 32
-                              pattern: ^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
+                                message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with
+                                  a digit'
                             credentialsSecretRef:
                               description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
                                 Default: the credentials of the host behind it.'
@@ -264,8 +290,11 @@ spec:
                                 name:
                                   description: Name of the Secret, in the namespace of the SealCluster.
                                   maxLength: 253
-                                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
+                                  x-kubernetes-validations:
+                                  - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                    message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
+                                      a letter or digit
                               required:
                               - name
                               type: object
@@ -346,8 +375,10 @@ spec:
                     default: root
                     description: 'Login name on the hosts. Default: root.'
                     maxLength: 32
-                    pattern: ^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$
                     type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
+                      message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with a digit'
                   port:
                     default: 22
                     description: 'Port of the SSH servers on the hosts. Default: 22.'
@@ -362,8 +393,11 @@ spec:
                       name:
                         description: Name of the Secret, in the namespace of the SealCluster.
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
                     required:
                     - name
                     type: object
@@ -387,13 +421,18 @@ spec:
                           name:
                             description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
                           key:
                             description: Key in the Secret or ConfigMap.
                             maxLength: 253
-                            pattern: ^[-._a-zA-Z0-9]+$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
                         required:
                         - key
                         - name
@@ -421,8 +460,11 @@ spec:
                       address:
                         description: IPv4 address or DNS name of the jump host.
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
                       port:
                         default: 22
                         description: 'Port of the SSH server on the jump host. Default: 22.'
@@ -433,8 +475,10 @@ spec:
                         default: root
                         description: 'Login name on the jump host. Default: root.'
                         maxLength: 32
-                        pattern: ^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
+                          message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with a digit'
                       credentialsSecretRef:
                         description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
                           Default: the credentials of the host behind it.'
@@ -442,8 +486,11 @@ spec:
                           name:
                             description: Name of the Secret, in the namespace of the SealCluster.
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
                         required:
                         - name
                         type: object
@@ -469,13 +516,18 @@ spec:
                       description: Path of the file, relative to the root of the image. It must not start with a dot, or contain
                         . or .. as a part. Files in registry/ cannot be changed.
                       maxLength: 512
-                      pattern: ^[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*(/\.?[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*)*$
                       type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*(/\\.?[-a-zA-Z0-9_+@][-a-zA-Z0-9_.+@]*)*$")
+                        message: must be a path inside the image, such as etc/config.toml, without spaces, '..' or a leading
+                          '/' or '.'
                     match:
                       maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                       description: 'Name of the image to change, from spec.images. Default: all images.'
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
+                        message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
                     strategy:
                       description: 'How the data changes the file. merge: deep-merges YAML maps. override: replaces the file.
                         insert: adds the data at the beginning. append: adds the data at the end. Default: override.'
@@ -500,13 +552,18 @@ spec:
                             name:
                               description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
                               maxLength: 253
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
                             key:
                               description: Key in the Secret or ConfigMap.
                               maxLength: 253
-                              pattern: ^[-._a-zA-Z0-9]+$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
                           required:
                           - key
                           - name
@@ -517,13 +574,18 @@ spec:
                             name:
                               description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
                               maxLength: 253
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
                             key:
                               description: Key in the Secret or ConfigMap.
                               maxLength: 253
-                              pattern: ^[-._a-zA-Z0-9]+$
                               type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
                           required:
                           - key
                           - name
@@ -551,8 +613,8 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'must be one IPv4 network without host bits, such as 100.64.0.0/10: IPv6 and dual stack (a
-                        list with a comma) are not supported'
+                    - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 and dual stack (a list
+                        with a comma) are not supported'
                       rule: isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()
                   serviceSubnet:
                     default: 10.96.0.0/22
@@ -562,16 +624,19 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'must be one IPv4 network without host bits, such as 100.64.0.0/10: IPv6 and dual stack (a
-                        list with a comma) are not supported'
+                    - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 and dual stack (a list
+                        with a comma) are not supported'
                       rule: isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()
                   dnsDomain:
                     default: cluster.local
                     description: 'DNS domain of the Services. Cannot be changed once the first host is being set up: kubelets
                       and certificates of the cluster contain it. Default: cluster.local.'
                     maxLength: 253
-                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter or
+                        digit
                   proxyMode:
                     description: 'Mode of kube-proxy. Auto: ipvs if the kernel of every host supports it and Kubernetes is
                       older than v1.35, otherwise iptables. nftables needs Kubernetes v1.29 or later. A change restarts kube-proxy
@@ -594,8 +659,11 @@ spec:
                       once the first host is being set up: certificates and kubeconfig files of the cluster contain it. Default:
                       apiserver.cluster.local.'
                     maxLength: 253
-                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter or
+                        digit
                   port:
                     default: 6443
                     description: 'Port of the API servers and of the load balancer in front of them. An external load balancer
@@ -654,8 +722,11 @@ spec:
                       the first host is being set up: container runtimes and image references of the cluster contain it. Default:
                       sealos.hub.'
                     maxLength: 253
-                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter or
+                        digit
                   port:
                     default: 5000
                     description: 'Port of the registry. Cannot be changed once the first host is being set up: container runtimes
@@ -711,23 +782,31 @@ spec:
                       two thirds of it. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s. Default:
                       10y.'
                     maxLength: 32
-                    pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                     type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                      message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                        than zero'
                   caValidity:
                     default: 100y
                     description: 'Lifetime of the certificate authorities. Numbers with units, such as 1h30m: y (365 days),
                       w, d, h, m (minutes) or s. Cannot be changed once the first host is being set up: the certificate authorities
-                      are created only once. Default: 100y.'
+                      were created with it. Default: 100y.'
                     maxLength: 32
-                    pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                     type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                      message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                        than zero'
                   extraSANs:
                     description: Additional DNS names, in lower case, and IPv4 addresses (subject alternative names) in the
                       API servers' certificates. New ones are applied at once.
                     items:
                       maxLength: 253
-                      pattern: ^(\*\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?$
                       type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^(\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?$")
+                        message: must be an IPv4 address or a DNS name, such as api.example.com or *.example.com
                     maxItems: 64
                     type: array
                 type: object
@@ -743,8 +822,11 @@ spec:
                         description: 'Time between two snapshots of a control-plane host. Numbers with units, such as 1h30m:
                           y (365 days), w, d, h, m (minutes) or s. Default: 6h.'
                         maxLength: 32
-                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                          message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                            than zero'
                       keep:
                         default: 5
                         description: 'Number of snapshots that each control-plane host keeps. Default: 5.'
@@ -760,13 +842,17 @@ spec:
                       endpoint:
                         description: URL of the S3 server, such as https://s3.example.com. Any compatible server works.
                         maxLength: 253
-                        pattern: ^https?://[a-zA-Z0-9]([-.a-zA-Z0-9]*[a-zA-Z0-9])?(:[0-9]{1,5})?/?$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^https?://[a-zA-Z0-9]([-.a-zA-Z0-9]*[a-zA-Z0-9])?(:[0-9]{1,5})?/?$")
+                          message: must be a URL without a path, such as https://s3.example.com
                       bucket:
                         description: Name of the bucket. It must exist.
                         maxLength: 63
-                        pattern: ^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$")
+                          message: must consist of 3 to 63 lower-case letters, digits, '-' and '.'
                       addressingStyle:
                         description: 'Path: ENDPOINT/BUCKET. VirtualHost: BUCKET.ENDPOINT, which Alibaba''s OSS and Tencent''s
                           COS demand. Default: Path.'
@@ -779,22 +865,29 @@ spec:
                         description: 'Folder in the bucket. Several clusters may share it: each one has a folder of its own
                           inside.'
                         maxLength: 256
-                        pattern: ^([-._a-zA-Z0-9]+(/[-._a-zA-Z0-9]+)*)?$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^([-._a-zA-Z0-9]+(/[-._a-zA-Z0-9]+)*)?$")
+                          message: must be a path such as backups/clusters, without '/' at its start or end
                       region:
                         default: us-east-1
                         description: 'Region of the bucket. Most servers of your own accept the default. Default: us-east-1.'
                         maxLength: 64
-                        pattern: ^[-a-zA-Z0-9]+$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[-a-zA-Z0-9]+$")
+                          message: must consist of letters, digits and '-'
                       credentialsSecretRef:
                         description: Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
                         properties:
                           name:
                             description: Name of the Secret, in the namespace of the SealCluster.
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
                         required:
                         - name
                         type: object
@@ -805,13 +898,18 @@ spec:
                           name:
                             description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
                           key:
                             description: Key in the Secret or ConfigMap.
                             maxLength: 253
-                            pattern: ^[-._a-zA-Z0-9]+$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
                         required:
                         - key
                         - name
@@ -821,8 +919,10 @@ spec:
                           opens a backup. Keep these outside of the cluster: SealCluster never needs them.'
                         items:
                           maxLength: 62
-                          pattern: ^age1[02-9ac-hj-np-z]{58}$
                           type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^age1[02-9ac-hj-np-z]{58}$")
+                            message: must be a public key of age (age1…), as age-keygen prints it
                         maxItems: 16
                         minItems: 1
                         type: array
@@ -835,10 +935,13 @@ spec:
                         type: integer
                       maxAge:
                         maxLength: 32
-                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
                         description: 'Also delete backups that are older than the newest one by more than this time. Default:
                           the number alone decides.'
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                          message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                            than zero'
                     required:
                     - bucket
                     - credentialsSecretRef
@@ -867,8 +970,11 @@ spec:
                           SealCluster keeps retrying. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes)
                           or s. Default: 5m.'
                         maxLength: 32
-                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                          message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                            than zero'
                       deleteEmptyDirData:
                         default: true
                         description: 'Whether to evict pods with emptyDir volumes, whose data is then lost. If false, such
@@ -891,20 +997,27 @@ spec:
                           description: 'Times at which the window opens, in cron''s format as in CronJobs: minute, hour, day
                             of the month, month and day of the week. For example, 0 22 * * sat means Saturdays at 22:00.'
                           maxLength: 128
-                          pattern: ^\S+( \S+){4}$
                           type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^\\S+( \\S+){4}$")
+                            message: must be the five fields of cron with one space between them, such as 0 22 * * sat
                         duration:
                           description: 'How long the window stays open. Numbers with units, such as 1h30m: y (365 days), w,
                             d, h, m (minutes) or s.'
                           maxLength: 32
-                          pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                           type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                            message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s,
+                              more than zero'
                         timeZone:
                           default: UTC
                           description: 'Time zone of the schedule, such as Europe/Berlin. Default: UTC.'
                           maxLength: 64
-                          pattern: ^[A-Za-z0-9_+-]+(/[A-Za-z0-9_+-]+)*$
                           type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[A-Za-z0-9_+-]+(/[A-Za-z0-9_+-]+)*$")
+                            message: must be a time zone such as Europe/Berlin
                       required:
                       - duration
                       - schedule
@@ -932,13 +1045,18 @@ spec:
                           name:
                             description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
                           key:
                             description: Key in the Secret or ConfigMap.
                             maxLength: 253
-                            pattern: ^[-._a-zA-Z0-9]+$
                             type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
                         required:
                         - key
                         - name
@@ -948,8 +1066,11 @@ spec:
                         description: 'How long the script may run on a host. Numbers with units, such as 1h30m: y (365 days),
                           w, d, h, m (minutes) or s. Default: 30m.'
                         maxLength: 32
-                        pattern: ^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$
                         type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                          message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                            than zero'
                     required:
                     - configMapKeyRef
                     type: object
@@ -1075,12 +1196,12 @@ spec:
                     maxLength: 64
                     type: string
                   done:
-                    description: Number of finished steps of this phase.
+                    description: 'Number of hosts (in some phases: images or steps) that this phase has finished.'
                     format: int64
                     minimum: 0
                     type: integer
                   total:
-                    description: Number of all steps of this phase.
+                    description: Number of all of them.
                     format: int64
                     minimum: 0
                     type: integer
@@ -1559,6 +1680,9 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
+        - rule: self.metadata.name.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
+          message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
+          fieldPath: .metadata.name
         - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.network.podSubnet == oldSelf.spec.network.podSubnet'
           message: 'cannot be changed: nodes and pods have addresses from it; restore the previous value'
           fieldPath: .spec.network.podSubnet
@@ -1586,7 +1710,7 @@ spec:
             value'
           fieldPath: .spec.registry.port
         - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.certificates.caValidity == oldSelf.spec.certificates.caValidity'
-          message: 'cannot be changed: the certificate authorities are created only once; restore the previous value'
+          message: 'cannot be changed: the certificate authorities were created with it; restore the previous value'
           fieldPath: .spec.certificates.caValidity
     subresources:
       status: {}

@@ -12,6 +12,7 @@ from pydantic import BaseModel
 
 from sealcluster.api.base import VALIDATIONS
 from sealcluster.api.cluster import GROUP, KIND, PLURAL, VERSION, SealCluster
+from sealcluster.api.messages import sentence_for
 from sealcluster.api.scalars import DNS_LABEL_PATTERN
 from sealcluster.api.spec import SealClusterSpec
 from sealcluster.api.validation.immutable_fields import immutability_rules
@@ -58,14 +59,31 @@ def _root() -> dict[str, Any]:
     properties["kind"] = {"type": "string", "description": f"Kind of the object: {KIND}."}
     properties["metadata"] = {
         "type": "object",
-        "properties": {"name": {"type": "string", "maxLength": 63, "pattern": DNS_LABEL_PATTERN}},
+        "properties": {"name": {"type": "string", "maxLength": 63}},
     }
     _describe(properties["spec"])
+    _patterns_to_rules(properties["spec"])
     status = properties["status"]
     # -1 differs from every generation, so tools wait for the operator instead of treating an object without status as finished
     status["default"] = {"observedGeneration": -1}
     del status["properties"]["observedGeneration"]["default"]
-    return {**schema, "required": ["metadata", "spec"], VALIDATIONS: immutability_rules(SealClusterSpec)}
+    name = {**_rule("self.metadata.name", DNS_LABEL_PATTERN), "fieldPath": ".metadata.name"}  # metadata cannot have rules of its own
+    return {**schema, "required": ["metadata", "spec"], VALIDATIONS: [name, *immutability_rules(SealClusterSpec)]}
+
+
+def _patterns_to_rules(schema: dict[str, Any]) -> None:
+    """Replaces each pattern by a rule. The API server quotes a pattern in its refusal, and of a rule only the message."""
+    if "pattern" in schema:
+        schema[VALIDATIONS] = [_rule("self", schema.pop("pattern")), *schema.get(VALIDATIONS, [])]
+    # A rule for 16 long references of each image exceeds the cost that the API server allows.
+    fields = [field for name, field in schema.get("properties", {}).items() if name != "intermediateRefs"]
+    for child in (*fields, schema.get("items"), schema.get("additionalProperties")):
+        if child is not None:
+            _patterns_to_rules(child)
+
+
+def _rule(value: str, pattern: str) -> dict[str, str]:
+    return {"rule": f"{value}.matches({json.dumps(pattern)})", "message": sentence_for(pattern)}
 
 
 def _describe(schema: dict[str, Any]) -> None:

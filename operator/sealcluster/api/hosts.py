@@ -1,43 +1,14 @@
 """Entries of `spec.hosts`: addresses, roles, labels and taints of a host."""
 
-from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, ClassVar
 
-from pydantic import AfterValidator, ConfigDict, Field, GetJsonSchemaHandler, StringConstraints
-from pydantic.json_schema import JsonSchemaValue
-from pydantic_core import CoreSchema
+from pydantic import AfterValidator, ConfigDict, Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
+from sealcluster.api.roles import Role
 from sealcluster.api.scalars import Env, Flag, HostName, IPv4, Labels, Port, unique
 from sealcluster.api.ssh import SSHOverride
-
-
-class Role(StrEnum):
-    """Role of a host in the cluster."""
-
-    CONTROL_PLANE = "control-plane"
-    WORKER = "worker"
-    REGISTRY = "registry"
-
-    MASTER = CONTROL_PLANE
-    NODE = WORKER
-
-    @classmethod
-    def _missing_(cls, value: object) -> "Role | None":
-        """Reads sealos' names, so that the rest of the code sees only one spelling of each role."""
-        return next((cls(role) for role, name in SEALOS_ROLES.items() if name == value), None)
-
-    @classmethod
-    def __get_pydantic_json_schema__(cls, _core: CoreSchema, _handler: GetJsonSchemaHandler) -> JsonSchemaValue:
-        return {"type": "string", "description": cls.__doc__, "enum": list(ROLE_NAMES)}
-
-
-SEALOS_ROLES: Mapping[str, str] = {Role.CONTROL_PLANE: "master", Role.WORKER: "node", Role.REGISTRY: "registry"}
-"""sealos' names of the roles. Image scripts, Clusterfiles and the state record use them."""
-
-ROLE_NAMES = tuple(dict.fromkeys([*map(str, Role), *SEALOS_ROLES.values()]))
-"""Every spelling of a role that manifests and options may use."""
 
 
 class TaintEffect(StrEnum):

@@ -18,8 +18,6 @@ IMAGE_REF_PATTERN = (
     r"|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*"
     r"(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$"
 )
-BUILT_IN_PATTERN = r"^(kubernetes|flannel)(:[^/@]*)?$"
-"""Short names of the images that SealCluster assembles itself."""
 
 ImageRef = Annotated[
     str,

@@ -26,7 +26,7 @@ class Certificates(ApiModel):
     """Lifetime of certificates issued from now on, at most caValidity. They are renewed after two thirds of it.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
-    ca_validity: Annotated[Duration, Immutable("the certificate authorities are created only once")] = "100y"
+    ca_validity: Annotated[Duration, Immutable("the certificate authorities were created with it")] = "100y"
     """Lifetime of the certificate authorities.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 

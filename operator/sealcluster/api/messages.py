@@ -1,5 +1,6 @@
 """Sentences for the errors that pydantic finds. Its own texts show regular expressions and Python's types."""
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -17,7 +18,6 @@ _SENTENCES = {
     "dict_type": _MAP,
     "mapping_type": _MAP,
     "model_type": _MAP,
-    "enum": "must be {expected}",
     "literal_error": "must be {expected}",
     "string_too_short": "must not be empty",
     "string_too_long": "must not be longer than {max_length} characters",
@@ -35,10 +35,18 @@ def matching(pattern: str, sentence: str, *, max_length: int, min_length: int | 
     return StringConstraints(pattern=pattern, min_length=min_length, max_length=max_length)
 
 
+def sentence_for(pattern: str) -> str:
+    """Returns the error for a text that does not have this pattern."""
+    return _BY_PATTERN.get(pattern, "has the wrong form: see this field in the API reference")
+
+
 def message(kind: str, context: Mapping[str, Any], original: str) -> str:
     """Returns the sentence for one of pydantic's errors. It never repeats the value."""
     if kind == "string_pattern_mismatch":
-        return _BY_PATTERN.get(context["pattern"], "has the wrong form: see this field in the API reference")
+        return sentence_for(context["pattern"])
+    if kind == "enum":  # pydantic repeats a value for each of its other names
+        *others, last = dict.fromkeys(re.findall("'[^']*'", context["expected"]))
+        return f"must be {', '.join(others)} or {last}" if others else f"must be {last}"
     if kind in _SENTENCES:
         return _SENTENCES[kind].format_map(context)
     return original.removeprefix("Value error, ").replace("Input should be", "must be")

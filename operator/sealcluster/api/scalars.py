@@ -66,7 +66,7 @@ def _validator(is_valid: Callable[[str], bool], message: str) -> AfterValidator:
 
 _ADDRESS_MESSAGE = "must be an IPv4 address: IPv6, dual stack and DNS names are not supported"
 _SUBNET_MESSAGE = (
-    "must be one IPv4 network without host bits, such as 100.64.0.0/10: IPv6 and dual stack (a list with a comma) are not supported"
+    "must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 and dual stack (a list with a comma) are not supported"
 )
 
 IPv4 = Annotated[
@@ -110,7 +110,13 @@ Port = Annotated[int, Strict(), Field(ge=1, le=65535)]
 Flag = Annotated[bool, Strict()]
 """Boolean. Texts such as "yes" are refused."""
 
-Duration = Annotated[str, matching(DURATION_PATTERN, _DURATION_MESSAGE, max_length=32)]
+
+def _as_text(value: Any) -> Any:
+    """Lets a bare number fail for its missing unit. Quotes would not help."""
+    return str(value) if isinstance(value, int | float) else value
+
+
+Duration = Annotated[str, matching(DURATION_PATTERN, _DURATION_MESSAGE, max_length=32), BeforeValidator(_as_text)]
 """Numbers with units, such as 10y or 1h30m. `duration` parses it."""
 
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 7 * 86_400, "y": 365 * 86_400}

@@ -7,12 +7,13 @@ from pydantic import Field
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.etcd import Etcd
-from sealcluster.api.hosts import Host, Role
+from sealcluster.api.hosts import Host
 from sealcluster.api.images import ClusterImage, ConfigFile
 from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Certificates, DeletionPolicy, Rollout
 from sealcluster.api.network import Endpoint, Network, Registry
 from sealcluster.api.references import KeyRef, SecretRef
+from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, Env, Flag, unique, unique_by
 from sealcluster.api.ssh import SSHSettings, effective_ssh
 

@@ -11,7 +11,7 @@ from typing import Annotated, Any
 from pydantic import ConfigDict, Field, StringConstraints, model_validator
 
 from sealcluster.api.base import ApiModel
-from sealcluster.api.hosts import Role
+from sealcluster.api.roles import Role
 from sealcluster.api.scalars import unique_by
 
 MAX_PLAN_STEPS = 50
@@ -180,10 +180,10 @@ class Progress(StatusModel):
     """Earliest unfinished phase."""
 
     done: Count
-    """Number of finished steps of this phase."""
+    """Number of hosts (in some phases: images or steps) that this phase has finished."""
 
     total: Count
-    """Number of all steps of this phase."""
+    """Number of all of them."""
 
     message: Short
     """Progress as text, such as: joining the control plane 2/3."""

@@ -14,10 +14,10 @@ import typer
 from sealcluster.cli import log_files
 from sealcluster.cli.environment import Environment
 from sealcluster.cli.options import CommonOptions, Format
-from sealcluster.cli.state.records import Records, choose_cluster, to_yaml
 
 if TYPE_CHECKING:
     from sealcluster.cli.output.progress import ProgressView
+    from sealcluster.cli.state.records import Records
 
 
 @dataclass(frozen=True)
@@ -31,6 +31,8 @@ class Context:
 
     def records(self, name: str | None) -> Records:
         """Returns the records of the named cluster, or of the only one. Raises TerminalError if there are several."""
+        from sealcluster.cli.state.records import Records, choose_cluster  # noqa: PLC0415 - it loads the models, which `image` does without
+
         return Records(self.common.root, choose_cluster(self.common.root, name))
 
     @contextmanager
@@ -59,7 +61,12 @@ def make_context(ctx: typer.Context, common: CommonOptions) -> Context:
 
 def emit(document: Mapping[str, Any], output: Format) -> None:
     """Prints a result as JSON or YAML."""
-    typer.echo(json.dumps(document, indent=2, ensure_ascii=False) if output is Format.JSON else to_yaml(document).rstrip("\n"))
+    if output is Format.JSON:
+        typer.echo(json.dumps(document, indent=2, ensure_ascii=False))
+    else:
+        from sealcluster.cli.state.records import to_yaml  # noqa: PLC0415 - it loads the models, which `image` does without
+
+        typer.echo(to_yaml(document).rstrip("\n"))
 
 
 def show(lines: Sequence[str]) -> None:

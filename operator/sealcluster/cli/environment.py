@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 from urllib.parse import urlsplit
 
 from sealcluster.cli.input.text_files import read_documents, unreadable
-from sealcluster.cli.state.records import Settings
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostTarget, Management
 from sealcluster.images.mirror import Mirror

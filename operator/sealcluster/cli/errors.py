@@ -6,7 +6,7 @@ import errno
 import logging
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import typer
@@ -45,6 +45,14 @@ def exit_code(error: SealError) -> int:
 
 class ErrorHandlingGroup(typer.core.TyperGroup):
     """The root command: runs a subcommand and reports the error that stopped it."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Explains an option before the subcommand, where kubectl would take it."""
+        first = args[0].partition("=")[0] if args else ""
+        known = {word for option in self.get_params(ctx) for word in option.opts}
+        if first.startswith("-") and first not in (*known, "--") and not ctx.resilient_parsing:
+            ctx.fail(f"There is no option {first} here: put options after the command. For the version, pass --version.")
+        return super().parse_args(ctx, args)
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         """Finds the subcommand. For one of sealos or kubectl, says what to type instead."""
@@ -130,15 +138,20 @@ def cli_remedy(remedy: str) -> str:
 
 _GOES_ON = re.compile(
     r"(?:^|(?<=\.) )(?:SealCluster (?:retries|keeps retrying|resets the host and retries)|When the cause is gone, )[^.]*\."
-    r"|; the step is retried by itself"
+    r"|; the (?:step is retried by itself|request is retried)"
 )
 """What remedies say about the operator, which never stops."""
 
 
-def remedy_after_stop(remedy: str) -> str:
-    """Rewrites a remedy for a command that has ended: nothing is retried until somebody runs it again."""
+def remedy_after_stop(remedy: str, command: str = "the command again") -> str:
+    """Rewrites a remedy for a command that has ended: nothing is retried until somebody runs `command`."""
     rest = _GOES_ON.sub("", remedy)
-    return remedy if rest == remedy else f"{rest.rstrip('.')}. Nothing is retried until you run the command again."
+    return remedy if rest == remedy else f"{rest.rstrip('.')}. Nothing is retried until you run {command}."
+
+
+def remedy_at_rest(cluster: str) -> Callable[[str], str]:
+    """Returns `cli_remedy` for a cluster in the state directory that neither a command nor an operator is working on."""
+    return lambda remedy: cli_remedy(remedy_after_stop(remedy, f"`sealcluster retry {cluster}`"))
 
 
 def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> None:

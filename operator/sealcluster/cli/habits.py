@@ -8,6 +8,8 @@ _PASSWORD = "pass --password-file FILE or --ask-password; other users of this ma
 
 COMMANDS = {
     "add": "repeat `sealcluster run IMAGE…` with the new addresses in --masters or --nodes",
+    "init": "run `sealcluster run IMAGE… --masters ADDRESSES`",
+    "join": "repeat `sealcluster run IMAGE…` with the new addresses in --masters or --nodes",
     "reset": "run `sealcluster delete NAME --reset`",
     "cert": "add the names to spec.certificates.extraSANs, then `sealcluster apply -f FILE`",
     "scp": "put the file into an entry of spec.configs, or use scp",
@@ -25,6 +27,8 @@ _OPTIONS = {
     "--password": _PASSWORD,
     "--pk": "pass --key FILE",
     "--pk-passwd": "pass --passphrase-file FILE",
+    "--workers": "pass --nodes",
+    "--single": "pass one address to --masters, and no --nodes",
     "--debug": "pass -vv",
     "--ips": "pass --hosts",
     "--cmd": "set args of the image's entry in a manifest; `sealcluster gen` prints one",

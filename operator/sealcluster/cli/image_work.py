@@ -16,11 +16,11 @@ from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import network_settings
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
-from sealcluster.cli.input.build_spec import image_name, image_reference
+from sealcluster.cli.input.image_names import image_name, image_reference
 from sealcluster.cli.input.pod_network import Network, with_pod_network
 from sealcluster.cli.options import Format, RegistryOptions
 from sealcluster.cli.output import images as output
-from sealcluster.cli.state.records import Settings
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.builtin import Origin, is_built_in
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, ImageInfo, version_numbers
@@ -81,7 +81,7 @@ class ImageWork:
         """Writes all images, and those on the way to the first one, to one archive."""
         if file.suffix != ".tar":
             raise _invalid(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
-        refs = with_pod_network([_reference(text) for text in texts], network, ())
+        refs = with_pod_network([image_reference(text) for text in texts], network, ())
 
         async def images(service: ImageService, shop: Workshop) -> Images:
             steps = await _steps(service, shop.auth, refs[0], upgrade_from) if upgrade_from is not None else []
@@ -97,7 +97,7 @@ class ImageWork:
 
     def inspect(self, text: str) -> None:
         """Shows an image."""
-        ref = _reference(text)
+        ref = image_reference(text)
 
         async def work(service: ImageService, shop: Workshop) -> list[ImageInfo]:
             wanted = self.architectures or ARCHITECTURES[:1]
@@ -114,7 +114,7 @@ class ImageWork:
         target = parse_reference(target_text)
         if not isinstance(target, RegistryReference) or target.digest or "/" not in target_text:
             raise _invalid(f"pushing to {target_text}: it does not name a tag in a registry", "write REGISTRY/REPOSITORY:TAG")
-        ref = _reference(text)
+        ref = image_reference(text)
 
         async def work(service: ImageService, shop: Workshop) -> tuple[str, list[Saved]]:
             images = await export.collect(shop, ref, self.architectures, self.recipe)
@@ -213,13 +213,6 @@ async def _steps(service: ImageService, auth: PullAuth, root: str, oldest: str) 
     if missing := [number for number in minors if number not in known]:
         raise _invalid(f"bundling the way to {root}: its source names no release of {', '.join(missing)}", "list these images yourself")
     return [known[number] for number in minors]
-
-
-def _reference(text: str) -> str:
-    """Returns the reference of an argument. A mistyped file name must not be taken for a repository on Docker Hub."""
-    if ":" not in text and text.endswith((".tar", ".tgz", ".gz")) and not Path(text).is_file():
-        raise _invalid(f"opening {text}: there is no such file", "check the path; for an image in a registry, add its tag")
-    return image_reference(text, "oci-archive")
 
 
 def _report(line: str) -> None:

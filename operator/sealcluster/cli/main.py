@@ -1,41 +1,84 @@
-"""Entry point of the command line: `sealcluster`, also installed as `kubectl-seal`. Each command is a file in `commands`."""
+"""The command line: `sealcluster`, also installed as `kubectl-seal`. Each command is a file in `commands`, which is loaded when it is used."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import importlib
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any
 
 import typer
 
-from sealcluster.cli.commands import image
-from sealcluster.cli.commands.apply import apply
-from sealcluster.cli.commands.convert import convert
-from sealcluster.cli.commands.delete import delete
-from sealcluster.cli.commands.exec import exec_
-from sealcluster.cli.commands.gen import gen
-from sealcluster.cli.commands.help import help_
-from sealcluster.cli.commands.kubeconfig import kubeconfig
-from sealcluster.cli.commands.list import list_
-from sealcluster.cli.commands.logs import logs
-from sealcluster.cli.commands.pivot import pivot
-from sealcluster.cli.commands.plan import plan
-from sealcluster.cli.commands.preflight import preflight
-from sealcluster.cli.commands.recover import recover
-from sealcluster.cli.commands.restore import restore
-from sealcluster.cli.commands.retry import retry
-from sealcluster.cli.commands.rotate_authorities import rotate_authorities
-from sealcluster.cli.commands.rotate_encryption_key import rotate_encryption_key
-from sealcluster.cli.commands.run import run
-from sealcluster.cli.commands.snapshots import snapshots
-from sealcluster.cli.commands.status import status
-from sealcluster.cli.commands.take_over import take_over
-from sealcluster.cli.commands.ui import ui
-from sealcluster.cli.commands.validate import validate
-from sealcluster.cli.commands.version import version, version_option
+from sealcluster.cli.commands.version import version_option
 from sealcluster.cli.errors import ErrorHandlingGroup
 from sealcluster.cli.typer_support import Command, flatten_options
 
+COMMANDS = {
+    "run": "Create a cluster, or add images and hosts to it.",
+    "apply": "Bring a cluster to the state in a manifest.",
+    "validate": "Check a manifest without any connection.",
+    "plan": "Show what SealCluster would do on each host.",
+    "preflight": "Run every check on every host.",
+    "status": "Show the state of a cluster and its hosts.",
+    "list": "List the clusters.",
+    "ui": "Show all clusters in a browser.",
+    "logs": "Show failed steps and job logs from hosts.",
+    "snapshots": "List or take snapshots of etcd.",
+    "restore": "Restore etcd from a snapshot.",
+    "rotate-authorities": "Replace a cluster's certificate authorities.",
+    "rotate-encryption-key": "Encrypt the cluster's Secrets with a new key.",
+    "recover": "Bring back the records of a cluster from a backup.",
+    "take-over": "Manage a cluster whose hosts have seen newer records.",
+    "retry": "Resume with the manifest that was applied last.",
+    "delete": "Clean and release the hosts, or leave them running.",
+    "pivot": "Hand a cluster over to an operator.",
+    "exec": "Run a command as root on the hosts.",
+    "kubeconfig": "Print the admin kubeconfig of a cluster.",
+    "gen": "Print the manifest that `run` would apply.",
+    "convert": "Convert a sealos Clusterfile into a manifest.",
+    "version": "Print the version.",
+    "help": "Explain a command.",
+    "image": "Build, inspect and move cluster images.",
+}
+"""Summary of each command. Its file has a function of its name, whose docstring is its help text, or a `group` of subcommands."""
+
+
+@cache
+def _load(name: str) -> Any:
+    summary, word = COMMANDS[name], name.replace("-", "_")
+    module = importlib.import_module(f"sealcluster.cli.commands.{word}")
+    parent = typer.Typer(rich_markup_mode=None)
+    if hasattr(module, "group"):
+        parent.add_typer(module.group, name=name, help=summary)
+    else:
+        function = getattr(module, f"{word}_", None) or getattr(module, word)  # list_ and others avoid Python's own names
+        parent.command(name, cls=Command, short_help=summary)(flatten_options(function))
+    return typer.main.get_group(parent).commands[name]
+
+
+class _Commands(Mapping[str, Any]):
+    def __getitem__(self, name: str) -> Any:
+        return _load(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(COMMANDS)
+
+    def __len__(self) -> int:
+        return len(COMMANDS)
+
+
+class _Root(ErrorHandlingGroup):
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**{**settings, "commands": _Commands()})
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        """Lists the commands without loading them."""
+        with formatter.section("Commands"):
+            formatter.write_dl(list(COMMANDS.items()))
+
+
 app = typer.Typer(
-    cls=ErrorHandlingGroup,
+    cls=_Root,
     callback=version_option,
     no_args_is_help=True,
     help="Turn bare Linux machines into Kubernetes clusters.",
@@ -45,38 +88,6 @@ app = typer.Typer(
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},
 )
-
-COMMANDS: dict[str, tuple[Callable[..., None], str]] = {
-    "run": (run, "Create a cluster, or add images and hosts to it."),
-    "apply": (apply, "Bring a cluster to the state in a manifest."),
-    "validate": (validate, "Check a manifest without any connection."),
-    "plan": (plan, "Show what SealCluster would do on each host."),
-    "preflight": (preflight, "Run every check on every host."),
-    "status": (status, "Show the state of a cluster and its hosts."),
-    "list": (list_, "List the clusters."),
-    "ui": (ui, "Show all clusters in a browser."),
-    "logs": (logs, "Show failed steps and job logs from hosts."),
-    "snapshots": (snapshots, "List or take snapshots of etcd."),
-    "restore": (restore, "Restore etcd from a snapshot."),
-    "rotate-authorities": (rotate_authorities, "Replace a cluster's certificate authorities."),
-    "rotate-encryption-key": (rotate_encryption_key, "Encrypt the cluster's Secrets with a new key."),
-    "recover": (recover, "Bring back the records of a cluster from a backup."),
-    "take-over": (take_over, "Manage a cluster whose hosts have seen newer records."),
-    "retry": (retry, "Resume with the manifest that was applied last."),
-    "delete": (delete, "Clean and release the hosts, or leave them running."),
-    "pivot": (pivot, "Hand a cluster over to an operator."),
-    "exec": (exec_, "Run a command as root on the hosts."),
-    "kubeconfig": (kubeconfig, "Print the admin kubeconfig of a cluster."),
-    "gen": (gen, "Print the manifest that `run` would apply."),
-    "convert": (convert, "Convert a sealos Clusterfile into a manifest."),
-    "version": (version, "Print the version."),
-    "help": (help_, "Explain a command."),
-}
-"""Function and summary of each command. `sealcluster COMMAND --help` shows the function's docstring."""
-
-for name, (command, summary) in COMMANDS.items():
-    app.command(name, cls=Command, short_help=summary)(flatten_options(command))
-app.add_typer(image.group, name="image")
 
 
 def main() -> None:

@@ -15,13 +15,14 @@ import typer
 
 from sealcluster.cli.input.parsers import parse_duration, parse_pairs
 from sealcluster.cli.input.pod_network import Network
-from sealcluster.cli.state.records import cluster_names
 
 STATE_DIRECTORY = "~/.sealcluster"
 
 
 def complete_cluster(incomplete: str) -> list[str]:
     """Shell completion for cluster names. It sees $SEALCLUSTER_STATE, but no `--state` on the unfinished command line."""
+    from sealcluster.cli.state.records import cluster_names  # noqa: PLC0415 - it loads the models, which `image` does without
+
     root = Path(os.environ.get("SEALCLUSTER_STATE", STATE_DIRECTORY)).expanduser()
     return [name for name in cluster_names(root) if name.startswith(incomplete)]
 
@@ -219,4 +220,15 @@ ManifestFile = Annotated[
 ]
 ExitCodeOption = Annotated[
     bool, typer.Option("--exit-code", help="Exit with code 4 if the plan is not empty or the cluster is not Ready yet.")
+]
+
+
+RequiredManifestFile = Annotated[
+    Path,
+    typer.Option(
+        "-f",
+        "--file",
+        metavar="FILE",
+        help="Manifest with one SealCluster, its Secrets and ConfigMaps; - reads standard input.",
+    ),
 ]

@@ -1,25 +1,11 @@
-"""Starts the command line. `sealcluster image` loads neither the engine nor the other commands, which would take longer than a second build."""
+"""Starts the command line."""
 
-from __future__ import annotations
-
-import sys
-
-import typer
-
-from sealcluster.cli.commands import image
-from sealcluster.cli.errors import ErrorHandlingGroup
+import gc
 
 
 def main() -> None:
-    """Run the command line."""
-    if sys.argv[1:2] == ["image"]:
-        app = typer.Typer(
-            cls=ErrorHandlingGroup,
-            rich_markup_mode=None,
-            pretty_exceptions_enable=False,
-            context_settings={"help_option_names": ["-h", "--help"]},
-        )
-        app.add_typer(image.group, name="image")
-    else:
-        from sealcluster.cli.main import app  # noqa: PLC0415 - see above
+    """Runs the command line. Imports make many objects and no garbage, so the collector looks less often than by default."""
+    gc.set_threshold(100_000)
+    from sealcluster.cli.main import app  # noqa: PLC0415 - after the setting
+
     app()

@@ -7,7 +7,6 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 
-from sealcluster.api.images import BUILT_IN_PATTERN
 from sealcluster.core.images import ImageInfo
 
 KUBERNETES = "kubernetes"
@@ -19,7 +18,7 @@ RECIPE = "sealcluster.io/recipe"
 BUILT_FROM = "built-from.json"
 """File at the root of an image that lists its inputs."""
 
-_BUILT_IN = re.compile(BUILT_IN_PATTERN)
+_BUILT_IN = re.compile(r"^(kubernetes|flannel)(:[^/@]*)?$")
 
 
 def is_built_in(ref: str) -> bool:

@@ -206,7 +206,7 @@ class HostFacts:
     hosts_block: str | None = None
     """Text between our markers in /etc/hosts; None: no block."""
     hosts_overridden: bool = False
-    """True if another line of /etc/hosts gives a name of our block another address."""
+    """True if another line of /etc/hosts gives a name of our block another address. False while the block is of a release that tolerated that."""
     units: Mapping[str, str] = field(default_factory=dict)
     """ActiveState of the requested units (``active``, ``inactive``, ``failed``, …). Units that do not exist are absent."""
     manifests: frozenset[str] = frozenset()
@@ -215,6 +215,8 @@ class HostFacts:
     """By file name, the manifests of which the host keeps a copy."""
     pod_images: Mapping[str, str] = field(default_factory=dict)
     """By file name of a static pod's manifest, its first container image."""
+    balancer_crash: str = ""
+    """Name, exit code and last lines of the container of a load balancer that does not answer, if it has failed again after a restart."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
     kubelet_certificate: str = ""

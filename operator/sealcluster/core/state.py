@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, fields, replace
 from enum import StrEnum
 from typing import Any, TypeVar
 
-from sealcluster.api.hosts import SEALOS_ROLES
+from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.generation import Generation
 
 FORMAT = 1

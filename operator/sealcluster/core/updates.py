@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from sealcluster.api import settings
+from sealcluster import api
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.images import Revision, image_set, version_numbers
@@ -55,7 +55,7 @@ class Updates:
     @cached_property
     def spec_settings(self) -> Mapping[str, str]:
         """The spec's settings that the cluster keeps in its own configuration, by path."""
-        return settings(self.view.spec)
+        return api.settings(self.view.spec)
 
     @cached_property
     def settings(self) -> str:

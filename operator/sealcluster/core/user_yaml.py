@@ -115,6 +115,7 @@ def _check_limits(text: str) -> None:
         elif isinstance(event, yaml.CollectionEndEvent):
             done = unfinished.pop()
         else:
+            total += NODE_SIZE  # the start and the end of a document take as long as a value
             continue
         if total > MAX_SIZE:
             raise Unreadable("the file has too many values, with its aliases expanded", event.start_mark)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import TYPE_CHECKING
 
-from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, NodeFacts
@@ -15,6 +15,9 @@ from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.updates import API_SERVER_MANIFEST, Updates
+
+if TYPE_CHECKING:
+    from sealcluster.api import Host, SealClusterSpec
 
 MAX_SKEW = 30.0
 """Seconds by which a host's clock may differ from the median of all hosts."""

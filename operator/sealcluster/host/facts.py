@@ -118,6 +118,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         manifests=frozenset(lines("manifests")),
         pod_images=host_records.pod_images(lines("pod-images")),
         static_pods=host_records.static_pods(lines("static-pods")),
+        balancer_crash=_crash(lines("balancer-container")),
         kubelet_server=word("kubelet-server"),
         kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),
@@ -130,6 +131,15 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
 def printable(value: str, limit: int) -> str:
     """The first `limit` characters with unprintable ones replaced by ``?``."""
     return "".join(c if c.isprintable() else "?" for c in value.strip()[:limit])
+
+
+def _crash(lines: list[str]) -> str:
+    """`lines`: a container's name, restarts, exit code and the runtime's message, then its log. 143 is the end that kubelet asks for."""
+    found = re.fullmatch(r"([-a-z0-9]{1,63}) [1-9][0-9]* (-?[1-9][0-9]{0,9})(?: (.*))?", lines[0]) if lines else None
+    if found is None or found[2] == "143":
+        return ""
+    said = " / ".join(printable(line, MAX_LINE) for line in lines[1:][-3:] or [found[3] or "it printed nothing"])
+    return f"{found[1]} keeps crashing (exit code {found[2]}): {said}"
 
 
 def _files(managed: list[str], digests: list[str], query: FactsQuery) -> dict[str, ManagedFile]:

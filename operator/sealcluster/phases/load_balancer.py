@@ -12,7 +12,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import ConnectKubelet, Job, PutFiles
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.rules.load_balancer import (
@@ -29,6 +29,7 @@ from sealcluster.rules.load_balancer import (
 WRITE = ActionType("write", "write the load balancer", Stops.NOTHING)
 WAIT = ActionType("wait", "start the load balancer", Stops.NOTHING)
 CONNECT = ActionType("connect", "connect kubelet to the load balancer", Stops.NOTHING)
+_CRASH_REMEDY = "remove the cause on the worker, or correct spec.endpoint.loadBalancerImage; its kubelet starts the container again"
 _ADDRESS = re.compile(r"https://[\d.]+:")
 
 
@@ -41,7 +42,7 @@ class LoadBalancer(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Joined workers whose files differ, and those whose load balancer does not answer yet. Needs no images once the files exist."""
-        actions = []
+        actions, problems = [], []
         done = 0
         workers = [h for h in view.workers if view.joined(h) and balancer_known(view, h)]
         if not view.joined_control_plane:
@@ -52,11 +53,14 @@ class LoadBalancer(Phase):
                 actions.append(Action(self.name, WRITE, host.name, "its list of API servers differs"))
             elif own and not balancer_answers(view, host):
                 actions.append(Action(self.name, WAIT, host.name, "its pod is starting", "the load balancer to answer", watch=(host.name,)))
+                if host.facts is not None and host.facts.balancer_crash:
+                    message = f"starting the load balancer on {host.name}: {host.facts.balancer_crash}"
+                    problems.append(Problem(Reason.ENDPOINT_UNREACHABLE, message, host.name, self.name, _CRASH_REMEDY, terminal=False))
             elif _bypassed(host):
                 actions.append(Action(self.name, CONNECT, host.name, "it depends on one API server"))
             else:
                 done += 1
-        return PhasePlan(tuple(actions), done=done, total=len(view.workers))
+        return PhasePlan(tuple(actions), tuple(problems), done=done, total=len(view.workers))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the files. kubelet starts the pod."""

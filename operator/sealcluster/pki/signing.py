@@ -59,7 +59,7 @@ def issue(key: PublicKey, leaf: LeafSpec, ca: Authority, validity: timedelta, no
         raise TerminalError(
             f"signing {leaf.name}: the CA {ca.name!r} expired at {ends.isoformat()}",
             reason="PKIExpired",
-            remedy="replace the expired CA manually; nothing is signed with an expired CA",
+            remedy="check the clock; an expired CA cannot be replaced, because that needs a healthy cluster: create a new one",
         )
     builder = (
         x509.CertificateBuilder()

@@ -5,7 +5,7 @@ Later sources win: image, the image's `env` in the spec, the cluster's `env`, th
 
 from __future__ import annotations
 
-from sealcluster.api.hosts import SEALOS_ROLES
+from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.view import ClusterView, HostView
 

@@ -13,8 +13,9 @@ from pydantic import ValidationError
 
 from sealcluster.api import SealClusterStatus
 from sealcluster.api.conditions import ConditionType as C
-from sealcluster.api.hosts import Host, Role
+from sealcluster.api.hosts import Host
 from sealcluster.api.network import Endpoint, Registry
+from sealcluster.api.roles import Role
 from sealcluster.api.status import Condition, Failure
 from sealcluster.status.display import HostRow, Tone, condition_tone, explanation, failure_remedy, host_row, host_tone, planned, remedy_of
 from sealcluster.ui import charts

@@ -48,10 +48,10 @@ async def test_programs_and_mounts_of_cilium_go_and_those_of_others_stay(cleanab
     assert not m1.file("/run/cilium").exists()
 
 
-@pytest.mark.skipif(shutil.which("ipvsadm") is not None, reason="the scripts would find this machine's ipvsadm")
 async def test_without_ipvsadm_the_kernel_is_asked_directly_and_a_server_that_stays_is_told(cleanable):
     m1 = cleanable
-    (m1.box.bin / "ipvsadm").unlink()
+    m1.box.hide("ipvsadm")
+    m1.port_ = m1.port()
     m1.file("/proc/net").unlink()
     m1.file("/proc/net").mkdir()
     m1.file("/proc/net/ip_vs").write_text(SERVERS)

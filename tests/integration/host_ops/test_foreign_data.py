@@ -3,8 +3,9 @@
 import pytest
 
 from sealcluster.core.ops import Claim, CleanHost, KubeadmReset, WriteHosts
+from sealcluster.core.ops.hosts import HOSTS_COPY
 from sealcluster.core.ports import FactsQuery
-from sshkit.ops import ENTRIES, ROOT, done
+from sshkit.ops import ENTRIES, ROOT, do, done
 
 OTHER_ETCD = "/var/lib/etcd/default/member/snap/db"
 DATA = ("etcd", "kubelet", "containerd")
@@ -113,3 +114,29 @@ async def test_an_older_line_of_etc_hosts_has_no_effect_until_the_host_is_cleane
     assert not (await m1.port_.facts(FactsQuery())).hosts_overridden
     await done(m1, CleanHost(ROOT, hosts_names=tuple(name for _, name in ENTRIES)))
     assert hosts.read_text() == before
+
+
+@pytest.mark.parametrize("saved", [None, "render_hosts() { :; }\n"], ids=["no-script", "its-script"])
+async def test_a_line_that_an_earlier_release_tolerated_asks_for_no_change(fresh, saved):
+    m1, hosts = fresh, fresh.file("/etc/hosts")
+    await done(m1, Claim("c1", "m1"))
+    await done(m1, WriteHosts(ENTRIES))
+    script = m1.file(f"{HOSTS_COPY}/restore.sh")
+    script.unlink()
+    if saved:
+        script.write_text(saved)
+    hosts.write_text("10.9.9.7 sealos.hub\n" + hosts.read_text())
+    facts = await m1.port_.facts(FactsQuery())
+    assert (facts.hosts_block, facts.hosts_overridden) == ("".join(f"{address} {name}\n" for address, name in ENTRIES), False)
+
+
+@pytest.mark.parametrize(
+    ("cgroup", "left"), [("system.slice/etcd.service", ""), ("kubepods.slice/cri-containerd-1.scope", "process etcd\n")]
+)
+async def test_only_an_etcd_in_a_pod_keeps_a_host_from_being_clean(cleanable, cgroup, left):
+    process = cleanable.file("/proc/4711")
+    process.mkdir()
+    (process / "comm").write_text("etcd\n")
+    (process / "cgroup").write_text(f"0::/{cgroup}\n")
+    result = await do(cleanable, CleanHost(ROOT))
+    assert (result.output if result.rc else "") == left

@@ -3,7 +3,8 @@
 import pytest
 import yaml
 
-from sealcluster.cli.input.build_spec import build, image_name, image_reference
+from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.input.image_names import image_name, image_reference
 from sealcluster.cli.input.parsers import parse_addresses, parse_bastion
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.core.errors import TerminalError
@@ -125,7 +126,9 @@ def test_image_files_become_archive_references_with_absolute_paths(tmp_path, mon
     (tmp_path / "kubernetes.tar").touch()
     assert image_reference("kubernetes.tar", "docker-archive") == f"docker-archive:{tmp_path}/kubernetes.tar"
     assert image_reference("oci-archive:x.tar:tag", "oci-archive") == f"oci-archive:{tmp_path}/x.tar:tag"
-    assert image_reference("nothing.tar", "oci-archive") == "nothing.tar"
+    assert image_reference("nothing.tar:v1") == "nothing.tar:v1"
+    with pytest.raises(TerminalError, match=r"nothing\.tar: there is no such file"):
+        image_reference("nothing.tar")
     with pytest.raises(TerminalError, match="--transport"):
         image_reference("kubernetes.tar", "tar")
 

@@ -261,11 +261,11 @@ def test_check_names_every_source_that_fails(image, upstream: Upstream) -> None:
 
 
 @pytest.mark.thorough
-def test_a_second_build_loads_neither_the_engine_nor_the_http_library(image, upstream: Upstream) -> None:
+def test_a_second_build_loads_neither_the_engine_nor_the_models_nor_the_http_library(image, upstream: Upstream) -> None:
     first = image("build", KUBERNETES)
     report = "import atexit, sys; atexit.register(lambda: print(*sys.modules, file=sys.stderr))"
     program = [sys.executable, "-c", f"{report}; from sealcluster.cli.start import main; main()"]
     words = ["image", "build", KUBERNETES, "--state=state", f"--mirror={upstream.url}", "-ojson"]
     done = subprocess.run([*program, *words], capture_output=True, text=True, check=True)
     assert json.loads(done.stdout) == first
-    assert not {"aiohttp", "sealcluster.engine"} & set(done.stderr.split())
+    assert not {"aiohttp", "sealcluster.api.spec", "sealcluster.engine"} & set(done.stderr.split())

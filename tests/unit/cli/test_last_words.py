@@ -1,9 +1,13 @@
 """A command that has stopped prints the failed step's last lines, and promises no retry."""
 
+from dataclasses import replace
+
 import pytest
 
+from sealcluster.api import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.cli.errors import cli_remedy, remedy_after_stop
+from sealcluster.status import report
 from simulator.model import kubeadm
 from simulator.model.execution import Failed
 
@@ -24,6 +28,16 @@ def test_a_failed_init_ends_with_its_last_lines(cli, monkeypatch):
         "    kube-apiserver keeps crashing",
         "  remedy: Read kubeadm's last lines with `sealcluster logs`. Nothing is retried until you run the command again.",
     ]
+
+
+def test_status_and_logs_of_a_stopped_cluster_promise_no_retry(cli, monkeypatch):
+    cli.machines("a")["a"].login.password = "another"
+    monkeypatch.setattr(report, "_with_remedy", lambda problem: replace(problem, remedy=CATALOGUE[Reason(problem.reason)].remedy))
+    assert cli.run().code == 3
+    for command in ("status", "logs"):
+        shown = cli(command).out
+        assert "retries" not in shown
+        assert "Nothing is retried until you run `sealcluster retry default`." in shown
 
 
 def test_no_remedy_speaks_of_the_status_field_or_of_retries_after_a_stop():

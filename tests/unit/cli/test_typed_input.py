@@ -12,7 +12,6 @@ import yaml
 
 from sealcluster.api import InvalidSealCluster, duration
 from sealcluster.api.crd import crd
-from sealcluster.api.messages import message
 from sealcluster.cli.input.credentials import from_options
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.options import LoginOptions
@@ -123,6 +122,8 @@ def test_durations_of_go_are_read(read):
         (MANIFEST + "  ssh: root", "spec.ssh: must be a map"),
         (MANIFEST + "  env: [A=1]", "spec.env: must be a map"),
         (MANIFEST + "  certificates: {validity: 10 years}", "spec.certificates.validity: must be a duration such as"),
+        (MANIFEST + "  rollout: {drain: {timeout: 90}}", "spec.rollout.drain.timeout: must be a duration such as"),
+        (MANIFEST.replace("[control-plane]", "[Master]"), "spec.hosts[0].roles[0]: must be 'control-plane', 'worker' or 'registry'"),
         (MANIFEST + "  deletionPolicy: Delete", "spec.deletionPolicy: must be 'Retain' or 'Reset'"),
     ],
     ids=lambda value: value.partition(":")[0],
@@ -134,10 +135,11 @@ def test_a_slip_gets_a_sentence(read, text, says):
 
 def test_every_pattern_of_the_spec_has_a_sentence():
     spec = crd()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
-    patterns = {json.loads(text) for text in re.findall(r'"pattern": ("[^"]*")', json.dumps(spec))}
-    assert len(patterns) > 10
-    sentences = {pattern: message("string_pattern_mismatch", {"pattern": pattern}, "") for pattern in patterns}
-    assert [pattern for pattern, sentence in sentences.items() if not sentence.startswith("must")] == []
+    del spec["properties"]["images"]["items"]["properties"]["intermediateRefs"]  # too costly for a rule
+    assert '"pattern":' not in json.dumps(spec), "the API server would quote it"
+    sentences = set(re.findall(r'"rule": "self\.matches\(.*?\)", "message": "([^"]*)"', json.dumps(spec)))
+    assert len(sentences) > 10
+    assert [sentence for sentence in sentences if not sentence.startswith("must")] == []
 
 
 # --- credentials ---
@@ -263,6 +265,12 @@ def test_a_value_with_commas_stays_whole_with_a_warning(cli):
         ("reset", "sealcluster delete NAME --reset"),
         ("run image -p s3cret", "--password-file"),
         ("run image --passwd=s3cret", "--password-file"),
+        ("join --nodes 10.0.0.2", "with the new addresses in --masters or --nodes"),
+        ("gen a:v1 --workers 10.0.0.2", "pass --nodes"),
+        ("-n clusters status", "put options after the command"),
+        ("gen a:v1 --masters 10.0.0.1 -e A=1 B=s3cret", "repeat --env for each variable"),
+        ("gen a:v1 --masters 10.0.0.1, node2", "'node2' stands where an image is expected"),
+        ("gen a:v1 --masters 10.0.0.1:ssh", "(the port must be between 1 and 65535)"),
         ("delete --nodes 10.0.0.2", "take them out of spec.hosts"),
     ],
 )
@@ -282,6 +290,8 @@ def test_validate_needs_no_connection_and_stores_nothing(cli):
     assert cli("validate", "-f", "-", stdin=MANIFEST).out == "demo is valid: 1 host\n"
     wrong = cli("validate", "-f", "-", stdin=MANIFEST + "  kubeadm: {cluster: {apiserver: {}}}")
     assert (wrong.code, "spec.kubeadm.cluster.apiserver: no such field" in wrong.err) == (2, True)
+    dashed = cli("validate", "-f", "-", stdin=MANIFEST + "  kubeadm: {cluster: {apiServer: {extraArgs: {--v: 2}}}}")
+    assert (dashed.code, "extraArgs.--v: must be written without the leading dashes" in dashed.err) == (2, True)
     assert (cli.environment.opened, cli.state.exists()) == (0, False)
 
 

@@ -5,9 +5,12 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.facts import ManagedFile
 from sealcluster.core.images import ImageInfo
+from sealcluster.phases.load_balancer import LoadBalancer
 from sealcluster.render.static_pods import haproxy_files, lvscare_files
 from sealcluster.rules.load_balancer import HAPROXY_MANIFEST, LVSCARE_MANIFEST, balancer_files, balancer_image, balancer_known
+from sealcluster.rules.names import digest_of
 from unit.core.views import running_view, spec, view
 
 SERVERS = ("10.0.0.1:6443", "10.0.0.2:6443")
@@ -75,3 +78,17 @@ def test_another_kind_than_the_worker_has_needs_the_images():
 
 def test_a_worker_with_an_external_load_balancer_gets_no_files():
     assert files("External", "10.0.7.9") == ()
+
+
+def test_a_crashing_load_balancer_is_a_problem_of_its_worker_that_may_end_by_itself():
+    running, crash = running_view(2, 1), "haproxy keeps crashing (exit code 1): cannot bind socket"
+    worker = running.hosts["w1"]
+    worker = replace(worker, facts=replace(worker.facts, pod_images={HAPROXY_MANIFEST: "r/haproxy:v1"}))
+    written = {file.path: ManagedFile(digest_of(file), digest_of(file)) for file in balancer_files(running, worker)}
+
+    def problems(said):
+        hosts = {**running.hosts, "w1": replace(worker, facts=replace(worker.facts, files=written, balancer_crash=said))}
+        return [(p.reason, p.host, p.message, p.terminal) for p in LoadBalancer().plan(replace(running, hosts=hosts)).problems]
+
+    assert problems("") == []
+    assert problems(crash) == [("EndpointUnreachable", "w1", f"starting the load balancer on w1: {crash}", False)]

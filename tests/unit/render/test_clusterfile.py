@@ -8,7 +8,7 @@ import yaml
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.render.clusterfile.differences import without
-from sealcluster.render.clusterfile.hosts import RequiredSecret
+from sealcluster.render.clusterfile.hosts import RequiredSecret, convert_hosts
 from sealcluster.render.clusterfile.parser import parse_clusterfile
 from sealcluster.render.clusterfile.writer import (
     ClusterfileConfig,
@@ -160,6 +160,12 @@ def test_the_least_that_can_be_written():
         "ssh": {"user": "root", "port": 22, "credentialsSecretRef": {"name": "default-ssh"}},
     }
     assert converted.secrets == (RequiredSecret("default-ssh", ("ssh-privatekey",), "$HOME/.ssh/id_rsa of the machine that ran sealos"),)
+
+
+def test_an_empty_group_is_skipped_and_a_group_of_registries_adds_the_role():
+    groups = [{"ips": ["10.0.0.1:22"], "roles": ["registry", "amd64"]}, {"ips": ["10.0.0.1"], "roles": ["master"]}, {"roles": ["node"]}]
+    (host,) = convert_hosts(groups, {"user": "root", "port": 22}, "demo")[0]
+    assert host == {"name": "master-1", "address": "10.0.0.1", "roles": ["control-plane", "registry"]}
 
 
 def test_images_of_the_same_name_get_numbers():

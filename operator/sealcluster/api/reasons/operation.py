@@ -54,7 +54,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.CERTIFICATES_VALID,
         TERMINAL,
         "A certificate authority of the cluster has expired and cannot sign certificates any more.",
-        "Replace the certificate authority manually, or create a new cluster.",
+        "Check the clock. An expired authority cannot be replaced, because that needs a healthy cluster: create a new one.",
     ),
     Reason.STATE_UNREADABLE: for_cluster(
         C.CONTROL_PLANE_INITIALIZED,

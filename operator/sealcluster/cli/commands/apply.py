@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -18,19 +17,10 @@ from sealcluster.cli.options import (
     ManagementOptions,
     OutputOptions,
     RegistryOptions,
+    RequiredManifestFile,
     WaitOptions,
 )
 from sealcluster.cli.reconcile import apply_request
-
-RequiredManifestFile = Annotated[
-    Path,
-    typer.Option(
-        "-f",
-        "--file",
-        metavar="FILE",
-        help="Manifest with one SealCluster, its Secrets and ConfigMaps; - reads standard input.",
-    ),
-]
 
 
 def apply(

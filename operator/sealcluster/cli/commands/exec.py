@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import Reason
-from sealcluster.api.hosts import ROLE_NAMES
+from sealcluster.api.roles import ROLE_NAMES
 from sealcluster.cli import errors
 from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message

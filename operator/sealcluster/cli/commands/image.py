@@ -124,7 +124,7 @@ def check(
     _work(ctx, options, registries, output, common).check(images or [])
 
 
-group = typer.Typer(no_args_is_help=True, help="Build, inspect and move cluster images.", rich_markup_mode=None)
+group = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 for command, summary in (
     (build, "Build an image and write it to an archive."),
     (bundle, "Write one archive for a site without internet."),

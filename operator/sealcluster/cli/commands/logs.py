@@ -8,12 +8,13 @@ from typing import Annotated
 import typer
 
 from sealcluster.cli.context import Context, emit, make_context, show
-from sealcluster.cli.errors import print_message
+from sealcluster.cli.errors import cli_remedy, print_message, remedy_at_rest
 from sealcluster.cli.hosts.job_logs import follow_job_logs, show_job_logs
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterOption, CommonOptions, Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output import failure_details
+from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.core.errors import TransientError
 
 INTERVAL = 2.0
@@ -50,7 +51,8 @@ def logs(
     if output.format is not Format.TEXT:
         emit(failure_details.document(records.name, entries), output.format)
         return
-    show(failure_details.lines(entries, tail))
+    tended = cluster_lock.holder(records.directory) or handover.load(records.directory)
+    show(failure_details.lines(entries, tail, cli_remedy if tended else remedy_at_rest(records.name)))
     if follow:
         context.environment.run(follow_job_logs(context, records, applied, selected, INTERVAL))
     elif host:

@@ -113,4 +113,8 @@ def _watch(context: Context, management: ManagementOptions, cluster: str | None,
 def _view(records: Records, status: SealClusterStatus) -> StatusView:
     destination = handover.load(records.directory)
     note = f"it was handed over to {destination}" if destination else ""
-    return StatusView(records.name, status, records.require_applied().spec.hosts, cluster_lock.holder(records.directory), note)
+    busy = cluster_lock.holder(records.directory)
+    rewrite = errors.cli_remedy if busy or destination else errors.remedy_at_rest(records.name)
+    conditions = tuple(c.model_copy(update={"message": rewrite(c.message)}) for c in status.conditions)  # they repeat remedies
+    status = status.model_copy(update={"conditions": conditions})
+    return StatusView(records.name, status, records.require_applied().spec.hosts, busy, note, rewrite)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import typer
 
-from sealcluster.cli.commands.apply import RequiredManifestFile
 from sealcluster.cli.input.manifests import read_manifests
+from sealcluster.cli.options import RequiredManifestFile
 from sealcluster.render.kubeadm.convert import read_documents
 from sealcluster.render.kubeadm.inputs import NEWEST_MINOR, KubeadmDocuments
 

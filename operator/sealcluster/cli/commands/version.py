@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from sealcluster.api import API_VERSION
+from sealcluster import api
 from sealcluster.cli.context import emit
 from sealcluster.cli.options import Format, OutputOptions
 
@@ -19,7 +19,7 @@ def version(output: OutputOptions) -> None:
     if output.format is Format.TEXT:
         typer.echo(f"sealcluster {own}")
     else:
-        emit({"version": own, "apiVersion": API_VERSION, "python": platform.python_version()}, output.format)
+        emit({"version": own, "apiVersion": api.API_VERSION, "python": platform.python_version()}, output.format)
 
 
 def _print_and_exit(given: bool) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from sealcluster.api import Host, Role, SealCluster
-from sealcluster.api.hosts import ROLE_NAMES
+from sealcluster.api.roles import ROLE_NAMES
 from sealcluster.cli.session import desired_of
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import HostTarget, Management

@@ -6,15 +6,14 @@ manifest and applies it, so that a forgotten option never removes a host.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Container, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from sealcluster.api import Role
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.config_files import add_config_files
-from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, refuse_addresses
+from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
+from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, refuse_strays
 from sealcluster.cli.input.pod_network import with_pod_network
 from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
@@ -24,16 +23,13 @@ from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 CREDENTIALS = "cli"
 """Name of the Secret for credentials from the login options."""
 
-_FILE_SUFFIXES = (".tar", ".tar.gz", ".tgz", ".gz")
-_ARCHIVES = ("oci-archive", "docker-archive")
-
 Document = dict[str, Any]
 
 
 def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document:
     """Returns the SealCluster as a document that is not validated yet. `before`: the manifest that was applied last, if any."""
     spec: Document = dict(before["spec"]) if before else {}
-    refuse_addresses(options.images)
+    refuse_strays(options.images, [*(options.masters or ()), *(options.nodes or ())])
     refs, existing = [image_reference(text, options.transport) for text in options.images], spec.get("images", [])
     spec["images"] = _images(with_pod_network(refs, options.network, [image["ref"] for image in existing]), existing)
     spec["hosts"] = _hosts(options, spec.get("hosts", []))
@@ -64,47 +60,15 @@ def _add_networks(spec: Document, options: ClusterOptions, known: Mapping[str, A
         print_message(f"note: {note}")
 
 
-def image_reference(text: str, transport: str) -> str:
-    """Returns an image reference. A file becomes an archive reference with an absolute path, so that later commands find it."""
-    if transport not in _ARCHIVES:
-        raise TerminalError(f"reading --transport: {transport!r} must be one of {', '.join(_ARCHIVES)}", reason="InvalidSpec")
-    kind, colon, rest = text.partition(":")
-    if colon and kind in _ARCHIVES:
-        path, colon, tag = rest.partition(":")
-        return f"{kind}:{Path(path).absolute()}{colon}{tag}"
-    if text.endswith(_FILE_SUFFIXES) and Path(text).is_file():
-        return f"{transport}:{Path(text).absolute()}"
-    return text
-
-
-def image_name(ref: str) -> str:
-    """Returns a short name for an image: the last part of its repository or file name."""
-    kind, _, rest = ref.partition(":")
-    if kind in _ARCHIVES:
-        base = re.sub(r"(\.tar)?(\.gz|\.tgz)?$", "", rest.partition(":")[0].rsplit("/", 1)[-1])
-    else:
-        base = ref.partition("@")[0].rsplit("/", 1)[-1].partition(":")[0]
-    return re.sub(r"[^a-z0-9]+", "-", base.lower()).strip("-")[:55].strip("-") or "image"
-
-
-def _repository(ref: str) -> str:
-    """Returns a reference without its version; for an archive, the file."""
-    kind, _, rest = ref.partition(":")
-    if kind in _ARCHIVES:
-        return f"{kind}:{rest.partition(':')[0]}"
-    path, slash, last = ref.partition("@")[0].rpartition("/")
-    return f"{path}{slash}{last.partition(':')[0]}"
-
-
 def _images(refs: Sequence[str], before: Sequence[Mapping[str, Any]]) -> list[Document]:
     """Returns spec.images: a new version replaces the image from the same repository, other new images follow the existing ones."""
     images = [dict(image) for image in before]
-    existing = {image["name"]: _repository(image["ref"]) for image in images}
+    existing = {image["name"]: image_repository(image["ref"]) for image in images}
     used = {image["name"] for image in images if image["ref"] in refs}  # the command lists them, so nothing replaces them
     for ref in refs:
         if any(image["ref"] == ref for image in images):
             continue
-        same_repository = (name for name, repository in existing.items() if repository == _repository(ref) and name not in used)
+        same_repository = (name for name, repository in existing.items() if repository == image_repository(ref) and name not in used)
         name = next(same_repository, "") or _free_image_name(ref, images, used)
         used.add(name)
         if name in existing:

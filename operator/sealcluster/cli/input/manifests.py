@@ -11,7 +11,7 @@ from typing import Any
 from sealcluster.api import InvalidSealCluster, SealCluster, parse, validate
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
-from sealcluster.cli.input.build_spec import image_reference
+from sealcluster.cli.input.image_names import image_reference
 from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.errors import TerminalError
 
@@ -75,7 +75,7 @@ def validated(document: Mapping[str, Any]) -> SealCluster:
 
 def usable(cluster: SealCluster) -> SealCluster:
     """Returns a SealCluster from anywhere as commands can apply it: with absolute paths for image files, and not being deleted."""
-    images = tuple(image.model_copy(update={"ref": image_reference(image.ref, "oci-archive")}) for image in cluster.spec.images)
+    images = tuple(image.model_copy(update={"ref": image_reference(image.ref)}) for image in cluster.spec.images)
     # The output of `status -o yaml` for a cluster that was being deleted can be applied like any other.
     metadata = cluster.metadata.model_copy(update={"deletion_timestamp": None})
     return cluster.model_copy(update={"metadata": metadata, "spec": cluster.spec.model_copy(update={"images": images})})

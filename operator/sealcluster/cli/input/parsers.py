@@ -5,15 +5,18 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
-from sealcluster.api import duration
+from sealcluster import api
 from sealcluster.core.errors import TerminalError
 
 MAX_RANGE = 2000
 """Addresses in one range."""
 _RANGE = re.compile(r"(\d+\.\d+\.\d+\.\d+)-(\d+\.\d+\.\d+\.\d+)")
 _ADDRESSES = re.compile(r",|,?\d+\.\d+\.\d+\.\d+[-\d.:,/]*")
+_HOST_NAME = re.compile(r"[-\w.@,]+")
+_VARIABLE = re.compile(r"\w+=")
 _BASTION = re.compile(r"(?:(?P<user>[^@:\s]+)@)?(?P<host>[^@:\s]+)(?::(?P<port>\d{1,5}))?")
 
 
@@ -23,15 +26,18 @@ def comma_separated(texts: str | Sequence[str] | None) -> list[str]:
     return [item.strip() for item in text.split(",") if item.strip()]
 
 
-def refuse_addresses(images: Sequence[str]) -> None:
-    """Raises TerminalError if an argument is an address. The shell makes one of everything after a space in a list."""
+def refuse_strays(images: Sequence[str], address_lists: Sequence[str]) -> None:
+    """Raises TerminalError if an argument belongs to an option. The shell makes one of everything after a space in a list."""
+    unfinished = any(text.endswith(",") for text in address_lists)
     for text in images:
-        if _ADDRESSES.fullmatch(text):
-            raise TerminalError(
-                f"reading the arguments: {text!r} stands where an image is expected",
-                reason="InvalidSpec",
-                remedy="separate the addresses of --masters and --nodes by commas, without spaces",
-            )
+        if _VARIABLE.match(text):
+            remedy = "repeat --env for each variable"
+        elif _ADDRESSES.fullmatch(text) or (unfinished and _HOST_NAME.fullmatch(text) and not Path(text).is_file()):
+            remedy = "separate the addresses of --masters and --nodes by commas, without spaces"
+        else:
+            continue
+        shown = f"{text.partition('=')[0]}=…" if "=" in text else text  # a value may be secret
+        raise TerminalError(f"reading the arguments: {shown!r} stands where an image is expected", reason="InvalidSpec", remedy=remedy)
 
 
 def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tuple[str, int | None]]:
@@ -44,8 +50,9 @@ def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tupl
         try:
             found += _parse_item(item)
         except ValueError as error:
+            why = "" if isinstance(error, ipaddress.AddressValueError) else f" ({error})"  # its text is for programmers
             raise TerminalError(
-                f"reading {option}: {item!r} is not an IPv4 address, range or network ({error})",
+                f"reading {option}: {item!r} is not an IPv4 address, range or network{why}",
                 reason="InvalidSpec",
                 remedy="use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15 or 10.0.0.8/29",
             ) from error
@@ -68,10 +75,9 @@ def _parse_item(item: str) -> list[tuple[str, int | None]]:
             raise ValueError("the network has more than 2,046 host addresses")
         return [(str(address), None) for address in network.hosts()]
     address, colon, port = item.partition(":")
-    number = int(port) if colon else None
-    if number is not None and not 1 <= number <= 65535:
+    if colon and not (port.isdecimal() and 1 <= int(port) <= 65535):
         raise ValueError("the port must be between 1 and 65535")
-    return [(str(ipaddress.IPv4Address(address)), number)]
+    return [(str(ipaddress.IPv4Address(address)), int(port) if colon else None)]
 
 
 def parse_bastion(text: str) -> dict[str, Any]:
@@ -101,7 +107,7 @@ def parse_pairs(items: list[str] | None, option: str) -> dict[str, str]:
 def parse_duration(text: str, option: str) -> float:
     """Returns a duration such as ``1h30m`` in seconds."""
     try:
-        return duration(text).total_seconds()
+        return api.duration(text).total_seconds()
     except ValueError as error:
         raise TerminalError(
             f"reading {option}: {text!r} is not a duration", reason="InvalidSpec", remedy="use the form 90s, 30m or 1h30m"

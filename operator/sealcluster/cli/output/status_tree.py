@@ -5,7 +5,7 @@ Marks carry all the information that colours add on a terminal.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from sealcluster.api import HostState, SealClusterStatus
@@ -95,6 +95,8 @@ class StatusView:
     """The command that is changing the cluster, if any."""
     note: str = ""
     """An additional message for the user."""
+    rewrite: Callable[[str], str] = cli_remedy
+    """Adapts a remedy to the reader."""
 
 
 def lines(shown: StatusView, most: int = 0) -> list[str]:
@@ -125,7 +127,7 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
         found.append(f"certificates: the first expires on {status.certificates.soonest_expiry[:10]} ({status.certificates.host})")
     found += ["", "conditions", *columns([_condition(c, summary) for c in status.conditions], "  ")]
     if status.last_failure is not None:
-        found += ["", "last failure", *_failure(status.last_failure)]
+        found += ["", "last failure", *_failure(status.last_failure, shown.rewrite)]
     return found
 
 
@@ -141,12 +143,12 @@ def _condition(condition: Condition, summary: str) -> list[str]:
     return [MARKS[condition_tone(condition)], condition.type, condition.status.value, condition.reason, message]
 
 
-def _failure(failure: Failure) -> list[str]:
+def _failure(failure: Failure, rewrite: Callable[[str], str]) -> list[str]:
     where = f"{failure.host or 'cluster'}, {failure.phase}" + (f", {failure.step}" if failure.step != failure.phase else "")
     code = f" (exit code {failure.exit_code})" if failure.exit_code is not None else ""
     found = [f"  {failure.time}  {where}{code}", f"  {failure.reason}: {failure.message}"]
     if remedy := failure_remedy(failure):
-        found.append(f"  remedy: {cli_remedy(remedy)}")
+        found.append(f"  remedy: {rewrite(remedy)}")
     if failure.output:
         found += ["  output (last lines):", *(f"    {line}" for line in failure.output.splitlines()[-10:])]
     return found

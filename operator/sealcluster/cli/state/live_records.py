@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from sealcluster.cli.errors import cli_remedy
+from sealcluster.cli.errors import cli_remedy, remedy_at_rest
 from sealcluster.cli.state import cluster_lock, handover, private_files
 from sealcluster.cli.state.records import Records, cluster_names, to_manifest
 from sealcluster.core.errors import TerminalError
@@ -51,7 +51,7 @@ class LiveRecords:
         if known is not None and known.version == version:
             return known
         note = f"{busy} is changing this cluster" if busy else f"it was handed over to {destination}" if destination else ""
-        cluster = Cluster("", name, version, {}, note=note, rewrite=cli_remedy)
+        cluster = Cluster("", name, version, {}, note=note, rewrite=cli_remedy if busy or destination else remedy_at_rest(name))
         try:
             status = private_files.read(folder / "status.json")
             seen = None if busy or status is None else moment((folder / "status.json").stat().st_mtime)

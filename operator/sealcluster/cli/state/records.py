@@ -15,8 +15,8 @@ from __future__ import annotations
 import json
 import logging
 import shutil
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from collections.abc import Mapping
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -26,30 +26,12 @@ from pydantic import ValidationError
 from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, parse
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
-from sealcluster.images.mirror import absolute
 
 log = logging.getLogger("sealcluster.cli")
 
 _HEADER = "# The SealCluster that was applied last. Edit a copy and `sealcluster apply -f` it; edits here are overwritten.\n"
-
-
-@dataclass(frozen=True, slots=True)
-class Settings:
-    """How to connect to the registries of a cluster."""
-
-    insecure_registries: tuple[str, ...] = ()
-    """Registries without TLS (host:port)."""
-    registry_ca: str | None = None
-    """Path of a PEM file."""
-    mirror: tuple[str, ...] = field(default=(), repr=False)
-    """Entries of --mirror. They may contain a password."""
-
-    def updated(self, insecure_registries: Sequence[str] | None, registry_ca: Path | None, mirror: Sequence[str] | None = None) -> Settings:
-        """Returns the settings with new values from options."""
-        merged = tuple(dict.fromkeys([*self.insecure_registries, *(insecure_registries or ())]))
-        ca = str(registry_ca.resolve()) if registry_ca else self.registry_ca
-        return replace(self, insecure_registries=merged, registry_ca=ca, mirror=absolute(mirror) if mirror else self.mirror)
 
 
 class Records:

@@ -7,10 +7,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from sealcluster.api.hosts import SEALOS_ROLES
+from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.render.kubeadm.inputs import FieldError
 
 _ARCHES = ("amd64", "arm64", "x86_64", "aarch64")
+_ONE_ROLE = "a host must be either master or node, and registry only in addition"
 ROLES = {theirs: str(role) for role, theirs in SEALOS_ROLES.items()}
 """Roles by sealos' names, in the order in which a Clusterfile lists them."""
 
@@ -41,11 +42,17 @@ def convert_hosts(blocks: Any, ssh: Mapping[str, Any], cluster: str) -> tuple[li
     hosts: list[dict[str, Any]] = []
     secrets: list[RequiredSecret] = []
     fields_by_address: dict[str, str] = {}
+    registries: list[tuple[str, str]] = []
     for number, block in enumerate(blocks):
         where = f"spec.hosts[{number}]"
         if not isinstance(block, Mapping):
             raise FieldError(where, "must be a map with ips and roles")
         roles = _roles(block.get("roles"), f"{where}.roles")
+        if not block.get("ips") and "master" not in roles and block.keys() <= {"ips", "roles"}:  # its hosts were removed
+            continue
+        if roles == ["registry"]:
+            registries += [(address, where) for address, _ in _addresses(block.get("ips"), 22, f"{where}.ips", {})]
+            continue
         override, secret, default_port = _override(block.get("ssh"), ssh, f"{where}.ssh", f"{cluster}-ssh-{number + 1}")
         if secret:
             secrets.append(secret)
@@ -59,9 +66,19 @@ def convert_hosts(blocks: Any, ssh: Mapping[str, Any], cluster: str) -> tuple[li
             if env:
                 host["env"] = env
             hosts.append(host)
+    _add_registries(hosts, registries)
     if not any("control-plane" in host["roles"] for host in hosts):
         raise FieldError("spec.hosts", "no host has the role master")
     return hosts, tuple(secrets)
+
+
+def _add_registries(hosts: list[dict[str, Any]], registries: list[tuple[str, str]]) -> None:
+    """`registries`: address and field of each host in a block that has only this role."""
+    for address, where in registries:
+        roles = next((host["roles"] for host in hosts if host["address"] == address), None)
+        if roles is None:
+            raise FieldError(f"{where}.roles", _ONE_ROLE)
+        roles[1:] = [ROLES["registry"]]
 
 
 def environment(pairs: Any, where: str) -> dict[str, str]:
@@ -81,14 +98,14 @@ def environment(pairs: Any, where: str) -> dict[str, str]:
 
 def _roles(roles: Any, where: str) -> list[str]:
     if not isinstance(roles, list) or not roles:
-        raise FieldError(where, "must contain master or node")
+        raise FieldError(where, "must be a list that contains master or node")
     roles = [SEALOS_ROLES.get(str(role), role) for role in roles]
     unknown = [role for role in roles if role not in ROLES and role not in _ARCHES]
     if unknown:
         raise FieldError(where, f"{unknown[0]!r} must be one of {', '.join(ROLES)} or an architecture")
     found = [role for role in ROLES if role in roles]
-    if ("master" in found) == ("node" in found):
-        raise FieldError(where, "a host must be either master or node, and registry only in addition")
+    if ("master" in found) == ("node" in found) and found != ["registry"]:
+        raise FieldError(where, _ONE_ROLE)
     return found
 
 

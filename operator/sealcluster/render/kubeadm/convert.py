@@ -122,6 +122,8 @@ class _Reader:
             pairs = [(str(entry["name"]), entry["value"]) for entry in value]
         else:
             raise FieldError(self._at(path), "must be a map of flag to value (v1beta3) or a list of {name, value} (v1beta4)")
+        if dashed := next((name for name, _ in pairs if name.startswith("-")), None):
+            raise FieldError(f"{self._at(path)}.{dashed}", "must be written without the leading dashes, which kubeadm adds")
         if self.minor < V1BETA4_MINOR:
             names = [name for name, _ in pairs]
             duplicate = next((name for name in names if names.count(name) > 1), None)

@@ -146,9 +146,12 @@ report_network_leftovers
 points=$(mounts_below "$R/var/lib/kubelet" | tr '\n' ' ')
 [ -z "$points" ] || report_leftover "mounts $points"
 for process in kubelet kube-apiserver kube-controller-manager kube-scheduler kube-proxy etcd; do
-	for status in /proc/[0-9]*/comm; do
+	for status in "$R"/proc/[0-9]*/comm; do
 		read -r comm 2>/dev/null <"$status" || continue
-		if [ "$comm" = "$(printf '%.15s' "$process")" ] && [ -z "$R" ]; then report_leftover "process $process"; fi
+		[ "$comm" = "$(printf '%.15s' "$process")" ] || continue
+		# An etcd outside of every pod is somebody else's.
+		[ "$process" != etcd ] || grep -q -s kubepods "${status%comm}cgroup" || continue
+		report_leftover "process $process"
 	done
 done
 if [ -e "$R/etc/systemd/system/kubelet.service" ]; then report_leftover kubelet.service; fi

@@ -46,8 +46,9 @@ section resolv
 cat "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf" 2>/dev/null
 # Only our block of /etc/hosts: the file may have any size. A block without an end marker is invalid, and its size is limited too.
 section hosts
-# The second pass looks for a line that gives one of our names another address.
-awk -v mark="$N" 'function plain(name) { name = tolower(name); sub(/\.?\r?$/, "", name); return name }
+# The second pass looks for a line that gives one of our names another address. Releases that tolerated such lines have saved a script that
+# does not know the mark for them, or none: their clusters work as they are, and are left alone.
+saved=$S/hosts/restore.sh awk -v mark="$N" 'function plain(name) { name = tolower(name); sub(/\.?\r?$/, "", name); return name }
 	NR == FNR {
 		if ($0 == "# BEGIN sealcluster" && !size) inside = 1
 		if (!inside) next
@@ -60,7 +61,10 @@ awk -v mark="$N" 'function plain(name) { name = tolower(name); sub(/\.?\r?$/, ""
 	$0 == "# END sealcluster" { block = 0 }
 	!block {
 		sub(/#.*/, "")
-		for (i = 2; i <= NF; i++) if (plain($i) in ours && ours[plain($i)] != $1) { printf "\n=%s hosts-overridden\n", mark; exit }
+		for (i = 2; i <= NF; i++) if (plain($i) in ours && ours[plain($i)] != $1) { clash = 1; exit }
+	}
+	END {
+		while (clash && (getline line <ENVIRON["saved"]) > 0) if (line ~ /#sealcluster-disabled#/) { printf "\n=%s hosts-overridden\n", mark; break }
 	}' "$R/etc/hosts" "$R/etc/hosts" 2>/dev/null
 section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
@@ -151,7 +155,7 @@ fi
 if [ -n "$PROBE" ]; then
 	section answers
 	# shellcheck disable=SC2016 # bash expands them, not this shell
-	printf '%s\n' "$PROBE" | { # <address> <port> [static pod that must be there]
+	replies=$(printf '%s\n' "$PROBE" | { # <address> <port> [static pod that must be there]
 		while read -r address port manifest; do
 			[ -z "$manifest" ] || [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
 			case $(LC_ALL=C timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$address" "$port" 2>&1) in
@@ -160,7 +164,19 @@ if [ -n "$PROBE" ]; then
 			esac &
 		done
 		wait
-	}
+	})
+	printf '%s\n' "$replies"
+	# The newest container of a load balancer that does not answer, and its last lines.
+	printf '%s\n' "$PROBE" | while read -r address port manifest; do
+		[ -n "$manifest" ] && [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
+		! printf '%s\n' "$replies" | grep -q -x -F "$address $port" || continue
+		pod=$(timeout 3 crictl pods -q --state ready --label "component=${manifest%.yaml}" | head -n 1)
+		[ -n "$pod" ] && container=$(timeout 3 crictl ps -a -q --pod "$pod" | head -n 1) && [ -n "$container" ] || continue
+		section balancer-container
+		timeout 3 crictl inspect -o go-template \
+			--template '{{with .status}}{{.metadata.name}} {{.metadata.attempt}} {{.exitCode}} {{.message}}{{end}}' "$container"
+		said=$(timeout 3 crictl logs --tail 3 "$container" 2>&1) && printf '\n%s\n' "$said" | cut -c 1-1000
+	done 2>/dev/null
 fi
 
 if [ -n "$PORTS" ]; then

@@ -1,0 +1,39 @@
+"""Ports: the interfaces through which the engine uses outside systems. Adapters implement them.
+
+All failures are errors of `core.errors`: TransientError (retried), TerminalError (a person must act) and Fenced.
+"""
+
+from sealcluster.core.ports.clock import Clock
+from sealcluster.core.ports.hosts import Bastion, Credentials, Database, FactsQuery, Fence, HostKeyPolicy, HostPort, Hosts, HostTarget
+from sealcluster.core.ports.images import Images, Progress, PullAuth
+from sealcluster.core.ports.pki import PKI, CertificatePolicy, Certs, NodeIdentity
+from sealcluster.core.ports.records import Backups, BackupTarget, Management, Records
+from sealcluster.core.ports.workload import DrainPods, Endpoint, Workload, Workloads
+
+__all__ = [
+    "PKI",
+    "BackupTarget",
+    "Backups",
+    "Bastion",
+    "CertificatePolicy",
+    "Certs",
+    "Clock",
+    "Credentials",
+    "Database",
+    "DrainPods",
+    "Endpoint",
+    "FactsQuery",
+    "Fence",
+    "HostKeyPolicy",
+    "HostPort",
+    "HostTarget",
+    "Hosts",
+    "Images",
+    "Management",
+    "NodeIdentity",
+    "Progress",
+    "PullAuth",
+    "Records",
+    "Workload",
+    "Workloads",
+]

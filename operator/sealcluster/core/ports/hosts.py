@@ -1,0 +1,177 @@
+"""The port for hosts, and what it takes to connect to one."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Protocol
+
+from sealcluster.core.facts import HostFacts
+from sealcluster.core.generation import Generation
+from sealcluster.core.ops import Job, JobResult
+from sealcluster.core.paths import ADDRESS_UNIT
+from sealcluster.core.ports.images import Progress
+
+
+@dataclass(frozen=True, slots=True)
+class Credentials:
+    """SSH login for a host. `repr` shows no secrets."""
+
+    user: str = "root"
+    password: str | None = field(default=None, repr=False)
+    private_key: str | None = field(default=None, repr=False)
+    passphrase: str | None = field(default=None, repr=False)
+    certificate: str | None = field(default=None, repr=False)
+    """OpenSSH user certificate for the key."""
+    become: bool = True
+    """Use sudo if the user is not root."""
+    become_password: str | None = field(default=None, repr=False)
+    version: str = ""
+    """Changes whenever the content changes (the Secret's resourceVersion)."""
+
+
+@dataclass(frozen=True, slots=True)
+class HostKeyPolicy:
+    """Host keys to accept. Trust on first use applies only if neither `pinned` nor `known_hosts` has a key for the host."""
+
+    trust_on_first_use: bool = False
+    pinned: str | None = None
+    """The key that we recorded."""
+    known_hosts: str | None = None
+    """Content of the user's known_hosts file."""
+
+
+@dataclass(frozen=True, slots=True)
+class Bastion:
+    """A jump host."""
+
+    address: str
+    port: int
+    credentials: Credentials
+    keys: HostKeyPolicy
+
+
+@dataclass(frozen=True, slots=True)
+class HostTarget:
+    """Everything needed to connect to a host."""
+
+    name: str
+    address: str
+    port: int
+    credentials: Credentials
+    keys: HostKeyPolicy
+    bastion: Bastion | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class FactsQuery:
+    """What to observe on a host in addition to the standard facts."""
+
+    units: tuple[str, ...] = ("kubelet", "containerd", "registry", "image-cri-shim", ADDRESS_UNIT)
+    files: tuple[str, ...] = ()
+    """More files whose SHA-256 is needed. `HostFacts.files` has them with an empty `recorded`."""
+    directories: tuple[str, ...] = ()
+    """Paths for `HostFacts.directories_missing`."""
+    etcd: bool = False
+    """Ask the etcd member on this host. For control-plane hosts."""
+    certificates: bool = False
+    """Return the PEM of leaf certificates. For control-plane hosts."""
+    probe: tuple[tuple[str, int], ...] = ()
+    """(address, port) pairs to connect to from the host, in parallel, for at most 2 s. `HostFacts.answers` has those that accepted."""
+    balancers: tuple[tuple[str, int, str], ...] = ()
+    """(address, port, static pod manifest) of load balancers on the host. Like `probe`, but only where the manifest exists: a virtual address that
+    nobody serves would take the full 2 s."""
+    ports: tuple[int, ...] = ()
+    """Ports for `HostFacts.holders`."""
+    reboot: bool = False
+    """Also ask the operating system whether it needs a reboot. This can take a second."""
+    preflight: bool = False
+    """Also observe what only preflight needs: tools, kernel modules, routes and leftovers."""
+
+
+@dataclass(frozen=True, slots=True)
+class Fence:
+    """Permission to start a job. The host checks the cluster that owns it, and a number that never decreases."""
+
+    cluster_id: str
+    number: int
+    generation: Generation | None = None
+    """The host keeps it unless it has a later one, and refuses the job if that is of another manager."""
+
+
+@dataclass(frozen=True, slots=True)
+class Database:
+    """The content of a snapshot of etcd, while it is read from its host."""
+
+    size: int
+    sha256: str
+    """Digest (hex) that the host computed."""
+    blocks: AsyncIterator[bytes]
+    """The content in blocks of at most a few MiB. They are read from the host only as fast as they are used."""
+
+
+class HostPort(Protocol):
+    """One host. Raises TransientError if unreachable, or TerminalError (AuthenticationFailed, SudoFailed, HostKeyMismatch, HostKeyUnknown)."""
+
+    @property
+    def host_key(self) -> str:
+        """The host's accepted public key in OpenSSH format, even if the login failed afterwards. Empty before the first connection."""
+        ...
+
+    @property
+    def bastion_key(self) -> str:
+        """The same for the bastion. Empty if there is none, or before the first connection."""
+        ...
+
+    async def facts(self, query: FactsQuery) -> HostFacts:
+        """Observe the host in one round trip, without changing anything."""
+        ...
+
+    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
+        """Start this attempt of the job, or attach to it if it is running or has ended, and wait for its end.
+
+        The same (step, digest, attempt) never starts twice. An exit code other than 0 is a result, not an error. Raises Fenced if the host has seen
+        a higher fencing number, TerminalError HostOfAnotherCluster if the host belongs to another cluster, and TransientError if the connection is
+        lost (the job continues) or a reboot interrupted the job.
+        """
+        ...
+
+    async def announce(self, fence: Fence) -> None:
+        """Show the host the generation, without a job. Raises the same errors as `run`."""
+        ...
+
+    async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
+        """Return the texts of those of these small files that exist. They may be secret. Raises the same errors as `send`."""
+        ...
+
+    async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
+        """Upload a content part to the host's store. Resumes a partial upload and verifies the SHA-256. Returns the number of bytes sent.
+
+        Raises the same errors as `run` if the host does not belong to this cluster.
+        """
+        ...
+
+    async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
+        """Return the digests that are neither in the store nor among the blobs of the registry directory `tree`, if one is given."""
+        ...
+
+    def read_snapshot(self, number: int, cluster_id: str) -> AbstractAsyncContextManager[Database]:
+        """Read the snapshot of etcd with this number. It is valid only inside the context.
+
+        Raises TransientError if the host has none, and the same errors as `run` if the host does not belong to this cluster.
+        """
+        ...
+
+
+class Hosts(Protocol):
+    """All hosts. Connections are pooled, and closed when idle."""
+
+    def host(self, target: HostTarget) -> HostPort:
+        """Return the host. It connects at its first use."""
+        ...
+
+    async def close(self) -> None:
+        """Close all connections."""
+        ...

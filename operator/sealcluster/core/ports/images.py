@@ -1,0 +1,58 @@
+"""The port for cluster images."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Protocol
+
+from sealcluster.core.builtin import Origin
+from sealcluster.core.images import ImageInfo
+
+Progress = Callable[[str], None]
+"""Receives short lines for people during a long operation."""
+
+
+@dataclass(frozen=True, slots=True)
+class PullAuth:
+    """Registry credentials: (username, password) by registry, merged from all dockerconfigjson Secrets."""
+
+    auths: Mapping[str, tuple[str, str]] = field(default_factory=dict, repr=False)
+
+
+class Images(Protocol):
+    """Cluster images from registries and archives, in one content store."""
+
+    async def resolve(
+        self,
+        name: str,
+        ref: str,
+        arch: str,
+        auth: PullAuth,
+        progress: Progress | None = None,
+        *,
+        digest: str = "",
+        user: object = None,
+        origin: Origin | None = None,
+    ) -> ImageInfo:
+        """Pull missing content, verify it and split it into parts. Raises TerminalError (ImageNotFound, ArchMismatch, UnsupportedImage,
+        ImageCorrupt) or TransientError (ImagePullFailed).
+
+        `digest` (``sha256:<hex>``) is the image that the reference named before. It is used even if the reference names another image now.
+        `origin` says how a built-in image is assembled. Content stays in the store until `user` releases it."""
+        ...
+
+    async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
+        """References of the newest patch of each minor version (``v1.35``) in the same repository, with the same form of tag, or in the same
+        archive. Empty for tags without a version."""
+        ...
+
+    async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:
+        """Free the content of the images that `user` resolved, except those with these names and references."""
+        ...
+
+    def open_part(self, digest: str) -> AbstractAsyncContextManager[Path]:
+        """A local file with exactly the bytes of this part or registry blob. It is valid only inside the context."""
+        ...

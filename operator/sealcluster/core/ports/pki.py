@@ -1,0 +1,116 @@
+"""The port for certificates, and the keys of a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Protocol
+
+
+@dataclass(frozen=True, slots=True)
+class PKI:
+    """Certificate authorities of the cluster as (certificate PEM, key PEM) under Cluster API's names, and the service-account key.
+
+    While an authority is replaced, its texts hold the former one and the new one: see `core.authorities`.
+    """
+
+    ca: tuple[str, str] = field(repr=False)
+    etcd: tuple[str, str] = field(repr=False)
+    proxy: tuple[str, str] = field(repr=False)
+    sa: tuple[str, str] = field(repr=False)
+    """(public PEM, private PEM)."""
+    registry_password: str = field(default="", repr=False)
+    encryption: str = field(default="", repr=False)
+    """EncryptionConfiguration (YAML) with the keys that encrypt Secrets in etcd. Empty for clusters of releases that did not encrypt them."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeIdentity:
+    """Names in the certificates of one control-plane host."""
+
+    name: str
+    address: str
+    sans: tuple[str, ...] = ()
+    """More subject alternative names of the API server: DNS names and addresses."""
+    etcd_server_sans: tuple[str, ...] = ()
+    """More names of the host's etcd member, for clients."""
+    etcd_peer_sans: tuple[str, ...] = ()
+    """More names of the host's etcd member, for other members."""
+    new: bool = False
+    """True until kubeadm has run on the host. Until then we issue the certificate of its kubelet, which renews it later."""
+    super_admin: bool = False
+    """True if the host has or needs a super-admin.conf. Only the one that runs `kubeadm init` gets it, and people may delete it."""
+
+
+@dataclass(frozen=True, slots=True)
+class CertificatePolicy:
+    """Values that all leaf certificates of a cluster share."""
+
+    version: str
+    """Kubernetes version."""
+    service_subnet: str
+    dns_domain: str
+    validity_seconds: int
+    ca_validity_seconds: int
+    endpoint: str = "apiserver.cluster.local"
+    """Name of the control plane in kubeconfigs and certificates."""
+
+
+class Certs(Protocol):
+    """Certificate authority operations. They only use the CPU; slow ones run in a thread."""
+
+    async def create(self, policy: CertificatePolicy) -> PKI:
+        """Create certificate authorities, a random registry password and a key for the encryption of Secrets."""
+        ...
+
+    async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
+        """Return the PKI with a new CA beside each one (`core.authorities`). From then on, the new ones sign."""
+        ...
+
+    def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
+        """Return True if the CA with this certificate has signed the link of this CA (`core.authorities`)."""
+        ...
+
+    def encryption_key(self) -> str:
+        """Return a random key for the encryption of Secrets, in base64."""
+        ...
+
+    def missing(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str], now: float) -> tuple[str, ...]:
+        """Return the names (see `ops.GenerateCSRs`) of required leaf certificates that are absent, foreign, expired or lack a name."""
+        ...
+
+    async def sign(
+        self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
+    ) -> dict[str, str]:
+        """Sign CSRs (PEM by name). Only the key comes from the request. Subject, names and usages come from the policy."""
+        ...
+
+    async def sign_kubelet(
+        self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
+    ) -> dict[str, str]:
+        """Sign the requests of any host's kubelet: ``client`` and ``server``."""
+        ...
+
+    def renewals(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str]) -> dict[str, float]:
+        """Return when each of the found certificates is to be renewed (see `core.renewal`). Those that end with their CA are left out."""
+        ...
+
+    def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
+        """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
+        ...
+
+    def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
+        """Return when the client certificate in an admin kubeconfig is to be renewed; None: never, or the text has none."""
+        ...
+
+    def expiry(self, pem: str) -> float:
+        """Return the certificate's notAfter in seconds since the epoch."""
+        ...
+
+    def ca_hash(self, pki: PKI) -> str:
+        """Return ``sha256:<hex>`` of the CA's public key, which kubeadm needs for discovery."""
+        ...
+
+    def kubeconfig(self, pki: PKI, name: str, address: str, port: int, domain: str, policy: CertificatePolicy, now: float) -> str:
+        """Return an admin kubeconfig for `https://address:port` with `tls-server-name` `domain` and a new client certificate."""
+        ...

@@ -1,0 +1,150 @@
+"""The ports for the records of a cluster, and for their backups."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Protocol
+
+from sealcluster.core.evidence import Evidence
+from sealcluster.core.facts import Backup, Snapshot
+from sealcluster.core.ports.hosts import Credentials, Database
+from sealcluster.core.ports.images import PullAuth
+from sealcluster.core.ports.pki import PKI
+from sealcluster.core.state import StateRecord
+
+
+class Management(Protocol):
+    """Durable records of one cluster: Kubernetes Secrets in the namespace of the SealCluster, or a directory for the CLI."""
+
+    async def load_state(self) -> tuple[StateRecord | None, str]:
+        """Return the state record and its version; (None, "") if there is none."""
+        ...
+
+    async def save_state(self, record: StateRecord, version: str) -> str:
+        """Store the state record by compare-and-swap and return the new version. An empty `version` creates it. Raises StateConflict."""
+        ...
+
+    async def load_pki(self) -> PKI | None:
+        """Return the certificate authorities; None if there are none. If some are missing, raises TerminalError PKIMissing with their Secrets."""
+        ...
+
+    async def create_pki(self, pki: PKI) -> None:
+        """Store new certificate authorities. Never overwrites existing ones (StateConflict)."""
+        ...
+
+    async def replace_pki(self, pki: PKI) -> None:
+        """Replace the certificate authorities, all or none. The rest of the PKI stays as it is stored."""
+        ...
+
+    async def replace_encryption(self, former: str, new: str) -> None:
+        """Replace `PKI.encryption`. Raises StateConflict if it is not `former` any more, because a person has changed it."""
+        ...
+
+    async def save_kubeconfig(self, text: str) -> None:
+        """Store the kubeconfig in `<name>-kubeconfig`, if it differs."""
+        ...
+
+    async def load_kubeconfig(self) -> str | None:
+        """Return the stored kubeconfig."""
+        ...
+
+    async def credentials(self, reference: str) -> Credentials:
+        """Read a Secret with SSH credentials (keys: username, password, ssh-privatekey, passphrase, ssh-certificate, become-password).
+        Raises TerminalError SecretMissing with the name of the Secret or of the invalid key."""
+        ...
+
+    async def text(self, kind: str, reference: str, key: str) -> str:
+        """Return one key of a ``Secret`` or ``ConfigMap``. Raises TerminalError SecretMissing."""
+        ...
+
+    async def keep_secrets(self, names: frozenset[str]) -> None:
+        """Keep copies of exactly these Secrets of the user, as they were read last, until `purge`. They replace Secrets that were deleted
+        together with the SealCluster."""
+        ...
+
+    async def pull_auth(self, references: Sequence[str]) -> PullAuth:
+        """Read and merge dockerconfigjson Secrets."""
+        ...
+
+    async def stamp(self, kind: str, reference: str) -> str:
+        """Return a text that changes with every change of this Secret or ConfigMap; empty if it does not exist."""
+        ...
+
+    async def load_evidence(self) -> tuple[Evidence, ...]:
+        """Return the records of failed steps, oldest first; empty if there are none or if they are unreadable."""
+        ...
+
+    async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
+        """Replace the records of failed steps."""
+        ...
+
+    async def purge(self) -> None:
+        """Delete state record, PKI and kubeconfig, after the last host was released."""
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class Records:
+    """The records of a cluster in a backup: everything that is needed beside the snapshot of etcd."""
+
+    cluster: Mapping[str, Any]
+    """The SealCluster as in YAML, without its namespace. The Secrets that it refers to are not part of a backup."""
+    state: StateRecord
+    pki: PKI
+    kubeconfig: str = field(default="", repr=False)
+    series: int = 0
+    """`Backup.series` of the backup that is to hold them."""
+
+    @property
+    def name(self) -> str:
+        """Name of the SealCluster."""
+        return str(self.cluster["metadata"]["name"])
+
+
+@dataclass(frozen=True, slots=True)
+class BackupTarget:
+    """The folder of one cluster in an S3 store."""
+
+    endpoint: str
+    """URL of the server."""
+    region: str
+    bucket: str
+    folder: str
+    access_key: str
+    secret_key: str = field(repr=False)
+    recipients: tuple[str, ...] = ()
+    """Public keys of age for which backups are encrypted."""
+    ca: str = ""
+    """Certificate authorities (PEM) to trust in addition to the system's."""
+    virtual_host: bool = False
+    """True if the bucket is named in the host instead of the path."""
+
+    @property
+    def server(self) -> str:
+        """URL to connect to."""
+        return self.endpoint.replace("://", f"://{self.bucket}.", 1) if self.virtual_host else self.endpoint
+
+    @property
+    def url(self) -> str:
+        """``s3://<bucket>/<folder>``."""
+        return f"s3://{self.bucket}/{self.folder}"
+
+
+class Backups(Protocol):
+    """Encrypted backups in S3 stores. Each call gives up within a minute if the store does not answer.
+
+    Raises TransientError BackupFailed for everything that can go wrong with a store: nothing that concerns a cluster depends on one.
+    """
+
+    async def list(self, target: BackupTarget) -> tuple[Backup, ...]:
+        """Return the backups in the folder, the newest content first. Other objects there are ignored."""
+        ...
+
+    async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
+        """Sign, encrypt and store a backup. It appears in the store as a whole or not at all."""
+        ...
+
+    async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
+        """Delete these backups. Those that do not exist are ignored."""
+        ...

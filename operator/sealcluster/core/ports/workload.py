@@ -1,0 +1,90 @@
+"""The port for the API of the new cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Protocol
+
+from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.ports.pki import PKI
+
+
+@dataclass
+class DrainPods:
+    """The pods that a drain began with. Its first round notes them, and later rounds leave all others alone, as kubectl does.
+
+    A pod that tolerates the cordon, such as Calico's operator, may be replaced on the same Node. Evicting each replacement would never end.
+    """
+
+    uids: frozenset[str] | None = None
+
+
+class Workload(Protocol):
+    """The API of the new cluster, through any control-plane host that answers."""
+
+    async def facts(self) -> ClusterFacts:
+        """Observe the cluster. Does not raise if the API is down; `reachable` is False then."""
+        ...
+
+    async def kubeadm_version(self) -> str:
+        """The Kubernetes version in kubeadm's stored configuration; empty if it names none."""
+        ...
+
+    async def ensure_token(self, token: str, ttl: float) -> None:
+        """Create or extend the Secret of the bootstrap token (``abcdef.0123456789abcdef``), so that it is valid for at least `ttl` seconds."""
+        ...
+
+    async def patch_node(self, name: str, labels: Mapping[str, str | None], taints: Sequence[tuple[str, str, str]] | None) -> None:
+        """Set labels (None removes one). `taints`, if given, is the complete list of the taints that we manage."""
+        ...
+
+    async def set_unschedulable(self, name: str, value: bool) -> None:
+        """Cordon or uncordon the Node."""
+        ...
+
+    async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
+        """Try once to evict all pods. Returns the number of remaining pods, and why the first of them is blocked ("" if none is).
+
+        `force`: also pods that no controller recreates. `empty_dir`: also pods that lose an emptyDir volume.
+        `pods`: the same object in every round of one drain.
+        """
+        ...
+
+    async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
+        """Return why pods of this Node could not be evicted now, without evicting any. Options as for `evict_pods`."""
+        ...
+
+    async def delete_node(self, name: str, uid: str) -> None:
+        """Delete the Node with this UID, if it still exists."""
+        ...
+
+    async def encrypt_secrets(self) -> None:
+        """Write every Secret again, unchanged. API servers then encrypt it with the newest key."""
+        ...
+
+    async def serving_requests(self) -> tuple[ServingRequest, ...]:
+        """Return the undecided requests of kubelets for serving certificates."""
+        ...
+
+    async def decide(self, request: ServingRequest, *, approve: bool) -> None:
+        """Approve this request, so that the cluster's controller manager signs the certificate, or deny it, so that the kubelet asks again."""
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class Endpoint:
+    """API server of a control-plane host."""
+
+    host: str
+    """Empty for the control plane's own address, which moves from host to host."""
+    address: str
+    port: int
+
+
+class Workloads(Protocol):
+    """Connects to the APIs of new clusters."""
+
+    def open(self, cluster: str, endpoints: Sequence[Endpoint], domain: str, pki: PKI) -> Workload:
+        """Return the API of this cluster. Connections are pooled, and opened at the first use."""
+        ...

@@ -1,0 +1,58 @@
+"""What a command costs before it does anything: it loads only what it needs, and oversized input ends it at once."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from sealcluster.core.user_text import MAX_BYTES
+
+PROGRAM = "from sealcluster.cli.start import main; main()"
+REPORT = "import atexit, sys; atexit.register(lambda: print({}, file=sys.stderr)); "
+ALIASES = "a0: &a0 [x,x,x,x,x,x,x,x,x]\n" + "".join(f"a{n}: &a{n} [{','.join([f'*a{n - 1}'] * 9)}]\n" for n in range(1, 12))
+OVERSIZED = {
+    "aliases": (lambda: ALIASES, "too many values"),
+    "levels": (lambda: "[" * 1_000_000, "nested too deeply"),
+    "values": (lambda: "[" + "x," * (MAX_BYTES // 2 - 2) + "]", "too many values"),
+    "documents": (lambda: "---\n" * (MAX_BYTES // 4), "too many values"),
+    "bytes": (lambda: "- {name: w1, address: 192.0.2.21}\n" * 1_500_000, "longer than 4 MiB"),
+}
+
+
+def run(report, *words, folder=None):
+    command = [sys.executable, "-c", REPORT.format(report) + PROGRAM, *words]
+    return subprocess.run(command, capture_output=True, text=True, check=False, cwd=folder, env={**os.environ, "HOME": str(folder)})
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("words", "unneeded"),
+    [("--version", "sealcluster.api.spec"), ("--help", "sealcluster.api.spec"), ("validate --help", "sealcluster.engine")],
+)
+def test_a_command_loads_only_what_it_needs(words, unneeded, tmp_path):
+    done = run("*sys.modules", *words.split(), folder=tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert unneeded not in done.stderr.split()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("kind", "command"),
+    [
+        *((kind, "validate -f") for kind in OVERSIZED),
+        ("aliases", "convert -f"),
+        ("aliases", "gen kubernetes:v1.34.3 --masters 192.0.2.11 --config-file"),
+    ],
+)
+def test_oversized_input_is_refused_within_2_seconds_and_200_mib(kind, command, tmp_path, limit):
+    text, says = OVERSIZED[kind]
+    (tmp_path / "file").write_text(text())
+    # Unlike getrusage, VmHWM does not begin with the memory of the process that started this one.
+    usage = "open('/proc/self/status').read().split('VmHWM:')[1].split()[0], __import__('time').process_time()"
+    done = run(usage, *command.split(), "file", folder=tmp_path)
+    assert (done.returncode, says in done.stderr) == (2, True), done.stderr
+    kib, seconds = map(float, done.stderr.splitlines()[-1].split())
+    print(f"{kind}, {command.split()[0]}: {seconds:.2f} s of processor time, {kib / 1024:.0f} MiB")  # noqa: T201 - a measurement, shown with -s
+    assert kib < 200 * 1024
+    limit(seconds, 2, "the refusal")
