@@ -112,7 +112,7 @@ class ManagementContract:
 
     async def test_authorities_are_replaced_and_the_rest_of_the_pki_stays(self, management: Management, again: Management) -> None:
         await management.create_pki(AUTHORITIES)
-        new = replace(AUTHORITIES, ca=("new", "key"), etcd=("new etcd", "key"), proxy=("new proxy", "key"))
+        new = replace(AUTHORITIES, ca=("new", "key"), etcd=("new etcd", "key"), proxy=("new proxy", "key"), sa=("new", "key"))
         await again.replace_pki(replace(new, registry_password="forgotten", encryption="forgotten"))
         assert await management.load_pki() == new
 

@@ -13,6 +13,7 @@ import pytest
 
 from labkit.product import wait_for
 from sealcluster.core.ops import HoldAddress
+from sealcluster.core.paths import ADDRESS_FILES
 from sealcluster.host.operations import recipe
 from sealcluster.host.scripts import assemble
 
@@ -283,3 +284,17 @@ def test_an_address_that_another_machine_has_is_refused(limit, hosts):
     assert install(m2, "") == (0, "")
     assert not list((m2.folder / "etc/systemd/system").iterdir())
     assert (m2.folder / "var/lib/sealcluster/managed").read_text() == ""
+
+
+def test_the_service_restarts_only_for_new_files_also_after_an_interrupted_attempt(hosts):
+    m1 = hosts[0]
+
+    def verb():
+        assert install(m1, ADDRESS, unused=False) == (0, "")
+        return (m1.folder / "systemctl").read_text().splitlines()[-1].split()[0]
+
+    assert (verb(), verb()) == ("restart", "start")
+    (m1.folder / ADDRESS_FILES[0].lstrip("/")).write_text("of an earlier release")
+    assert (verb(), verb()) == ("restart", "start")
+    (m1.folder / "var/lib/sealcluster/managed").write_text(f"{'0' * 64}  {ADDRESS_FILES[0]}\n")
+    assert verb() == "restart"

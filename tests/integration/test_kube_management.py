@@ -156,7 +156,7 @@ class TestKubeManagement(ManagementContract):
         assert await again.load_pki() == (AUTHORITIES if survived else None)
         assert await client.find(SECRETS, "demo-pki", namespace) is None
 
-    @pytest.mark.parametrize("survived", range(8))
+    @pytest.mark.parametrize("survived", range(10))
     async def test_a_replacement_of_authorities_that_died_is_finished_by_the_next_load(
         self,
         management: KubeManagement,
@@ -166,9 +166,9 @@ class TestKubeManagement(ManagementContract):
         survived: int,
         monkeypatch: pytest.MonkeyPatch,
     ) -> None:
-        """Dies after `survived` requests: the staged Secret, an attempt to create and a patch for each authority, the removal of the staged one."""
+        """Dies after `survived` requests: the staged Secret, an attempt to create and a patch for each pair, the removal of the staged one."""
         await management.create_pki(AUTHORITIES)
-        new = replace(AUTHORITIES, ca=("new", "key"), etcd=("new", "key"), proxy=("new", "key"))
+        new = replace(AUTHORITIES, ca=("new", "key"), etcd=("new", "key"), proxy=("new", "key"), sa=("new", "key"))
         _die_after(survived, client, monkeypatch)
         with pytest.raises(asyncio.CancelledError):
             await management.replace_pki(new)

@@ -5,6 +5,7 @@ import base64
 import socket
 import time
 from collections.abc import AsyncIterator, Iterator
+from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -27,6 +28,7 @@ from unit.kube.test_serving_requests import pem
 NO_PKI = PKI(ca=("ca", ""), etcd=("", ""), proxy=("", ""), sa=("", ""))
 BUDGETS = Resource("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget")
 ACCOUNTS = Resource("", "v1", "serviceaccounts", "ServiceAccount")
+REVIEWS = Resource("authorization.k8s.io", "v1", "subjectaccessreviews", "SubjectAccessReview", namespaced=False)
 TOKEN = "abcdef.0123456789abcdef"
 
 
@@ -168,6 +170,22 @@ async def test_a_token_is_made_kept_and_extended(workload: KubeWorkload, client:
     await client.patch(SECRETS, "bootstrap-token-abcdef", {"data": {"usage-bootstrap-authentication": None}}, "kube-system")
     await workload.ensure_token(TOKEN, 60)
     assert decode(await stored())["usage-bootstrap-authentication"] == b"true"
+
+
+async def test_kubeadms_users_get_their_rights(workload: KubeWorkload, client: KubeClient) -> None:
+    async def allowed(resource: str, subresource: str, **who: Any) -> bool:
+        spec = {**who, "resourceAttributes": {"verb": "create", "resource": resource, "subresource": subresource}}
+        review = await client.create(REVIEWS, {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "spec": spec})
+        return bool(review["status"]["allowed"])
+
+    api_server = partial(allowed, "nodes", "proxy", user="kube-apiserver-kubelet-client")
+    admin = partial(allowed, "configmaps", "", user="kubernetes-admin", groups=["kubeadm:cluster-admins"])
+    assert not await api_server()
+    await workload.bind_roles(admins=False)
+    await eventually(api_server, "the right to call kubelets")
+    assert not await admin()
+    await workload.bind_roles(admins=True)
+    await eventually(admin, "the rights of admin.conf")
 
 
 async def test_labels_taints_and_cordon(workload: KubeWorkload, client: KubeClient, node: dict[str, Any]) -> None:

@@ -7,7 +7,7 @@ import pytest
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sim.lives import cluster, live
 from sim.restores import MINUTE, annotate, restore, snapshot, snapshot_of
-from sim.updates import images, versions
+from sim.updates import images, push, versions
 from simulator.model.kube import ModelNode
 
 OLD, NEW = "v1.34.4", "v1.35.2"
@@ -46,6 +46,24 @@ def test_an_upgrade_goes_on_after_a_restore_in_its_middle(source, target):
 
     failures = {}
     live(cluster(*hosts, images=images(OLD)), scenario)
+
+
+@pytest.mark.thorough
+def test_administrators_get_the_role_that_a_snapshot_from_before_v129_lacks_but_none_that_was_revoked():
+    async def scenario(life):
+        push(life, "v1.28.15", "v1.29.9")
+        await life.settled()
+        await life.wish(cluster("m1", images=images("v1.29.9")))
+        await restore(life, snapshot_of(life, "v1.28.15"))
+        await life.settled(20 * MINUTE)
+        assert (life.kube.admins_bound, life.kube.version) == (True, "v1.29.9")
+
+        life.kube.admins_bound = False
+        await restore(life, await snapshot(life))
+        await life.until(lambda r: any(f.problem.reason == "RestoreFailed" for f in r.view.failures.values()))
+        assert not life.kube.admins_bound
+
+    live(cluster("m1", images=images("v1.28.15")), scenario)
 
 
 def test_settings_are_written_again_but_none_that_wait_for_their_approval():

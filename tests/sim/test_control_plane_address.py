@@ -1,15 +1,18 @@
 """The control plane's own address: one host has it, clients are told about it, and it can be set, changed and removed."""
 
+import asyncio
+
 import pytest
 
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
-from sealcluster.phases.control_plane_address import ADDRESS_JOB
+from sealcluster.rules.control_plane_address import ADDRESS_JOB
 from sim.lives import cluster, live
+from sim.updates import images
 from simulator import scenarios
 from simulator.effects import SIDES
 from simulator.model import certificate_texts
 from simulator.model.file_ops import certificate_path
-from simulator.model.machine import Machine
+from simulator.model.machine import REBOOT_REQUIRED, Machine
 
 FIRST, SECOND = "10.0.0.250", "10.0.0.251"
 HOSTS = ("m1", "m2", "m3", "w1")
@@ -149,3 +152,26 @@ def test_a_deletion_removes_the_address_wherever_the_operator_dies():
         assert outcome.problems == [], f"effect {number} ({smooth.effects[number - 1]})"
         assert outcome.state["addresses"] == []
         assert not any(ADDRESS_UNIT in machine["units"] for machine in outcome.state["machines"].values())
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("update", [{"images": images("v1.35.2")}, {"kubeadm": {"kubelet": {"maxPods": 200}}}], ids=["images", "settings"])
+def test_the_service_of_an_earlier_release_is_replaced_with_the_next_update_and_not_before(update):
+    hosts, unit, same = ("m1", "m2", "m3"), ADDRESS_FILES[1], {"endpoint": {"address": FIRST}, "rollout": {"reboot": "IfRequired"}}
+
+    async def scenario(life):
+        await life.settled()
+        await life.sim.operators[-1].kill()
+        for machine in map(life.machine, hosts):
+            machine.files.write(unit, b"earlier")
+            machine.managed[unit] = machine.files.sha256(unit)
+        life.machine("m2").files.write(REBOOT_REQUIRED, b"")
+        life.begin()
+        await life.until(lambda r: r.ready and life.machine("m2").boots == 2)
+        await life.wish(cluster(*hosts, "w1", **same))
+        await asyncio.sleep(3600)
+        assert {life.machine(name).files.text(unit) for name in hosts} == {"earlier"}
+        await life.wish(cluster(*hosts, "w1", **same, **update))
+        assert {life.machine(name).files.text(unit) for name in hosts} == {FIRST}
+
+    live(cluster(*hosts, **same), scenario)

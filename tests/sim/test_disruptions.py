@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.engine import state_store
 from sealcluster.phases.certificates import API_SERVER_LIFE
 from sim.lives import cluster, job_runs, live
 from sim.updates import Watch, images, versions
@@ -37,7 +38,51 @@ def test_the_replacement_of_a_host_that_died_in_an_upgrade_joins_before_the_next
 
 
 @pytest.mark.thorough
-def test_two_members_wait_for_a_third_that_cannot_join_with_the_new_version_and_the_status_names_the_way_out():
+@pytest.mark.parametrize(
+    ("when", "target"), [("before the edit", "v1.36.1"), ("while the approval is awaited", NEW), ("after the first drain", NEW)]
+)
+def test_the_replacement_of_a_host_that_died_before_an_upgrade_joins_with_the_version_that_runs(when, target):
+    async def scenario(life):
+        await life.settled()
+        approval = {"rollout": {"approval": "Manual"}} if "approval" in when else {}
+        if when != "before the edit":
+            life.sim.wish(cluster(*HOSTS, images=images(target), **approval))
+            await life.until(lambda r: r.problems if approval else r.view.updates.updating or "m1" in r.view.running)
+        lost, replaced = lose(life, "m3"), ("m1", "m2", "m4", "w1")
+        await asyncio.sleep(120 if when == "after the first drain" else 0)
+        watch = Watch(life)
+        life.sim.wish(cluster(*replaced, images=images(target), **approval), annotations=lost)
+        if approval:
+            await life.until(lambda r: life.voters() == ["m1", "m2", "m4"] and any(p.reason == "AwaitingApproval" for p in r.problems))
+            assert set(versions(life).values()) == {frozenset({OLD})}
+            life.sim.wish(cluster(*replaced, images=images(target)), annotations=lost)
+        await life.settled()
+        assert (watch.silent, set(versions(life).values())) == (0, {frozenset({target})})
+
+    live(cluster(*HOSTS, images=images(OLD)), scenario)
+
+
+@pytest.mark.thorough
+def test_the_upgrade_and_its_settings_follow_that_join_also_with_another_operator():
+    async def scenario(life):
+        await life.settled()
+        lost, watch = lose(life, "m1"), Watch(life)
+        edited = cluster("m2", "m3", "m4", "w1", "w2", images=images(NEW), kubeadm={"kubelet": {"maxPods": 200}})
+        life.sim.wish(edited, annotations=lost)
+        await life.until(lambda r: r.view.state.ran.in_force)
+        await life.sim.operators[-1].kill()
+        life.begin()
+        await life.settled()
+        assert (watch.silent, set(versions(life).values())) == (0, {frozenset({NEW})})
+        assert "maxPods: 200" in life.kube.settings
+
+    live(cluster(*HOSTS, images=images(OLD)), scenario)
+
+
+@pytest.mark.thorough
+def test_two_members_wait_for_a_third_if_the_records_lack_what_ran_and_the_status_names_the_way_out(monkeypatch):
+    monkeypatch.setattr(state_store, "before_change", lambda state, _spec: state)  # as in earlier releases
+
     async def scenario(life):
         await life.settled()
         watch, replaced = Watch(life), ("m1", "m2", "m4", "w1")

@@ -6,7 +6,8 @@ import pytest
 
 from sealcluster.core.ops import JobResult
 from sealcluster.core.state import STARTED
-from sim.lives import cluster, job_runs, live
+from sim.lives import cluster, job_runs, live, rows
+from simulator import specs
 from simulator.model import host as model
 from simulator.model import timing
 from simulator.model.machine import MANIFESTS
@@ -63,7 +64,8 @@ def test_they_run_elsewhere_once_they_must_have_ended(monkeypatch):
     live(cluster("m1", "m2", "m3"), story)
 
 
-def test_they_run_elsewhere_at_once_where_they_were_seen_to_fail(monkeypatch):
+@pytest.mark.parametrize("host", ["is switched off", pytest.param("is in maintenance", marks=pytest.mark.thorough)])
+def test_they_run_elsewhere_at_once_where_they_were_seen_to_fail(monkeypatch, host):
     carry_out = model.carry_out
 
     async def broken(execution):
@@ -76,9 +78,13 @@ def test_they_run_elsewhere_at_once_where_they_were_seen_to_fail(monkeypatch):
         monkeypatch.setattr(model, "carry_out", broken)
         life.sim.wish(cluster("m1", "m2", "m3", images=IMAGES))
         await life.until(lambda r: r.view.state.guests["cni"].rc == 3, 300)
-        life.world.power_off(life.machine("m1"))
+        if host == "is switched off":
+            life.world.power_off(life.machine("m1"))
+        else:
+            life.sim.wish(specs.spec(hosts=[{**row, "maintenance": row["name"] == "m1"} for row in rows("m1", "m2", "m3")], images=IMAGES))
         await life.until(lambda r: r.view.state.guests["cni"].host == "m2" and r.view.state.guests["cni"].rc == 0, 600)
-        life.world.power_on(life.machine("m1"))
+        if host == "is switched off":
+            life.world.power_on(life.machine("m1"))
         await life.settled()
 
     live(cluster("m1", "m2", "m3"), story)

@@ -17,11 +17,11 @@ from sealcluster.api import (
 )
 from sealcluster.core.authorities import replaced, rotating
 from sealcluster.core.generation import Generation
-from sealcluster.core.key_files import ENCRYPTION_FILE
+from sealcluster.core.key_files import ENCRYPTION_FILE, SERVICE_ACCOUNT_FILES
 from sealcluster.core.state import StateRecord
 from sealcluster.pki.encryption import encryption_config, key_names, with_first_key, with_key
 from sealcluster.status.builder import status_of
-from sim.lives import cluster, live, rows
+from sim.lives import cluster, job_runs, live, rows
 from sim.updates import images, versions
 from simulator import scenarios, specs
 from simulator.fake_management import FakeManagement
@@ -140,6 +140,21 @@ def test_old_records_go_on_by_themselves_once_they_have_the_newest_spec(later, d
     live(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.thorough
+def test_hosts_that_old_records_lack_are_taken_up_while_they_wait_for_an_upgrade():
+    async def scenario(life):
+        await life.settled()
+        backup = backup_of(life)
+        await life.wish(cluster("m1", "m2", "w1"))
+        await bring_back(life, backup, spec=cluster("m1", "m2", "w1", images=images("v1.35.2")))
+        await life.until(lambda r: r.blocked)
+        take_over(life)
+        await life.settled(1800)
+        assert (life.inventory(), set(versions(life).values())) == (["m1", "m2", "w1"], {frozenset({"v1.35.2"})})
+
+    live(cluster("m1"), scenario)
+
+
 def second_manager(life):
     """Recover the records into a new management cluster. Returns the simulation of the old one."""
     old = copy.copy(life.sim)
@@ -205,6 +220,27 @@ def test_the_key_in_use_stays_on_the_hosts_and_is_imported(restored):
         take_over(life)
         await life.settled()
         assert {key_names(life.sim.management.pki.encryption)} == keys_on(life, "m1", "m2") == {("mine", "key1")}
+
+    live(cluster("m1", "m2"), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("records", ["recovered", "the newest"])
+def test_a_service_account_key_that_a_person_has_replaced_on_the_hosts_is_imported(records):
+    async def scenario(life):
+        await life.settled()
+        backup = backup_of(life)
+        new = tuple(certificate_texts.write(kind, by="a person") for kind in ("PUBLIC KEY", "PRIVATE KEY"))
+        for name in ("m1", "m2"):
+            for path, text in zip(SERVICE_ACCOUNT_FILES, new, strict=True):
+                life.machine(name).files.write(path, text.encode())
+        await bring_back(life, backup, recovered=records == "recovered")
+        problem = await stopped(life)
+        assert (problem.reason, "keys on m1: /etc/kubernetes/pki/sa.key" in problem.message) == (Reason.PKI_INVALID, True)
+        annotations = take_over(life)
+        await life.wish(cluster("m1", "m2", "m3"), annotations=annotations)
+        on_hosts = {tuple(map(life.machine(name).files.text, SERVICE_ACCOUNT_FILES)) for name in life.voters()}
+        assert on_hosts == {life.sim.management.pki.sa} == {new}
 
     live(cluster("m1", "m2"), scenario)
 
@@ -280,6 +316,30 @@ def test_a_restore_that_newer_records_have_served_does_not_run_again():
         assert (life.last.ready, life.last.view.state.init.etcd_cluster_id) == (True, life.kube.etcd.id)
 
     live(cluster("m1", "w1"), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("step", "known"), [("etcd-restore-stop", True), ("etcd-restore-start", True), ("etcd-restore", False), ("etcd-restore-refresh", False)]
+)
+def test_a_restore_that_newer_records_have_begun_comes_to_its_end(step, known):
+    async def scenario(life):
+        await life.settled()
+        request = await scenarios.take_snapshots(life.sim)
+        backup = backup_of(life)
+        life.sim.wish(life.sim.desired.spec, annotations={RESTORE_ANNOTATION: request})
+        await job_runs(life.sim, "m2" if step == "etcd-restore-start" else "m1", step)
+        await bring_back(life, backup, annotations={RESTORE_ANNOTATION: request} if known else {})
+        await life.until(lambda r: r.view.hold and r.view.hold.take_over and r.blocked)
+        annotations = take_over(life)
+        if step == "etcd-restore":
+            await life.until(lambda r: any("ask for one again: sealcluster restore" in p.remedy for p in r.problems), 600)
+            life.sim.wish(life.sim.desired.spec, annotations=annotations | {RESTORE_ANNOTATION: f"{request}@again"})
+        await life.settled(1200)
+        assert (life.voters(), life.last.view.state.init.etcd_cluster_id) == (["m1", "m2", "m3"], life.kube.etcd.id)
+        assert "etcd-restore-refresh" in life.work()["m1"]
+
+    live(cluster("m1", "m2", "m3"), scenario)
 
 
 @pytest.mark.thorough

@@ -202,3 +202,28 @@ def test_an_older_approval_that_is_put_back_withdraws_no_newer_one():
 
     in_git = {APPROVE_ANNOTATION: "0123456789ab"}
     live(cluster("m1", "w1", images=images()), scenario)
+
+
+@pytest.mark.thorough
+def test_an_approval_and_a_retry_that_are_put_back_begin_nothing_and_a_reverted_commit_is_approved():
+    def with_pods(number):
+        return cluster("m1", rollout={"approval": "Manual"}, kubeadm={"kubelet": {"maxPods": number}})
+
+    async def approval_of(life, spec, annotations):
+        life.sim.wish(spec, annotations=annotations)
+        report = await life.until(lambda r: r.view.spec == spec and any(p.reason == "AwaitingApproval" for p in r.problems))
+        return command_in(report.problems[0].remedy)
+
+    async def scenario(life):
+        await life.settled()
+        first = await approval_of(life, with_pods(120), {})
+        await life.wish(with_pods(120), annotations=first, retry="1")
+        second = await approval_of(life, with_pods(130), first)
+        await life.wish(with_pods(130), annotations=second, retry="2")
+        await life.wish(with_pods(130), annotations=first, retry="1")
+        await asyncio.sleep(10 * MINUTE)
+        assert (life.work(), "maxPods: 130" in life.kube.settings) == ({}, True)
+        await life.wish(with_pods(120), annotations=first, retry="1")
+        assert "maxPods: 120" in life.kube.settings
+
+    live(cluster("m1", kubeadm={"kubelet": {"maxPods": 110}}), scenario)

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sealcluster.api import RESTORE_ANNOTATION, RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, SealClusterSpec
+from sealcluster.engine import polling
 from sim.lives import cluster, live
 from sim.updates import images
 from simulator import scenarios, specs
@@ -179,3 +180,47 @@ def test_kubelets_that_renew_while_a_rotation_waits_are_not_locked_out_at_its_en
         assert issuer == certificate_texts.identity(life.machine("m1").files.text(f"{PKI}/ca.crt"))
 
     live(cluster("m1", "w1", certificates={"validity": "30d"}), scenario, limit=30 * DAY)
+
+
+def _waiting_upgrade(life):
+    life.sim.wish(cluster("m1", "w1", images=images("v1.36.1"), rollout={"approval": "Manual"}, **SHORT))
+
+
+def _blocked_drain(life):
+    life.kube.blocked_evictions["m1"] = "a disruption budget"
+    life.sim.wish(cluster("m1", "w1", images=images("v1.35.2"), **SHORT))
+
+
+def _lost_worker(life):
+    life.world.power_off(life.machine("w1"))
+    life.sim.wish(cluster("m1", **SHORT))
+
+
+def _cloned_machine(life):
+    life.sim.wish(cluster("m1", "w1", "w2", **SHORT))
+    life.machine("w2").machine_id = life.machine("m1").machine_id
+
+
+def _refused_restore(life):
+    life.sim.wish(life.sim.desired.spec, annotations={RESTORE_ANNOTATION: "m1/1"})
+
+
+def _rotation_without_a_worker(life):
+    life.world.power_off(life.machine("w1"))
+    life.sim.wish(life.sim.desired.spec, annotations={ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"})
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "obstacle", [_waiting_upgrade, _blocked_drain, _lost_worker, _cloned_machine, _refused_restore, _rotation_without_a_worker]
+)
+def test_whatever_waits_for_a_person(obstacle, monkeypatch):
+    monkeypatch.setattr(polling, "POLL", 20.0)  # most passes only wait
+
+    async def scenario(life):
+        await life.settled()
+        obstacle(life)
+        await assert_upkeep(life, "m1")
+        assert not life.last.ready
+
+    live(cluster("m1", "w1", **SHORT), scenario)

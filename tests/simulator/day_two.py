@@ -150,6 +150,8 @@ class Administrator:
         for problem in report.problems if report is not None else ():
             if asked := dict(_ASKED.findall(problem.remedy)):
                 self._apply(asked)
+            elif problem.remedy.startswith("restore another snapshot: "):
+                self._apply({RESTORE_ANNOTATION: problem.remedy.rpartition("=")[2]})
             elif problem.reason == Reason.RESTORE_FAILED and f"remove the annotation {RESTORE_ANNOTATION}" in problem.remedy:
                 self._annotations.pop(RESTORE_ANNOTATION, None)
                 self._apply()

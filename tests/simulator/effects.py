@@ -284,6 +284,9 @@ class _CountedWorkload:
     async def encrypt_secrets(self) -> None:
         await self._effects.change("workload: encrypt Secrets", self._inner.encrypt_secrets)
 
+    async def bind_roles(self, *, admins: bool) -> None:
+        await self._effects.change("workload: bind roles", lambda: self._inner.bind_roles(admins=admins))
+
     async def kubeadm_version(self) -> str:
         return await self._effects.read(self._inner.kubeadm_version)
 

@@ -10,7 +10,7 @@ from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
 from sealcluster.engine.executor import FENCE
 from sealcluster.status.report import Report
 from simulator.model import etc_hosts
-from simulator.model.control_plane import api_server_version, kubelet_version
+from simulator.model.control_plane import api_server_version, kubelet_version, version_in
 from simulator.model.machine import MANIFESTS, Machine
 from simulator.model.world import ModelWorld
 from simulator.simulation import Simulation
@@ -69,7 +69,12 @@ def check_versions(world: ModelWorld, cluster_id: str) -> None:
     for node, machine in machines:
         kubelet = version_numbers(kubelet_version(machine))
         control_plane = node.control_plane or bool(api_server_version(machine))  # a join labels the Node at its end
-        if servers and kubelet and not servers[-1] - MAX_KUBELET_SKEW <= kubelet[1] <= servers[-1 if control_plane else 0]:
+        if not servers or not kubelet:
+            continue
+        # The kubelet of a control-plane host talks only to its own API server, which a restore may have stopped.
+        stopped = version_numbers(version_in(machine.aside.get("kube-apiserver.yaml", b"").decode()))[1:2]
+        newest = max((servers[-1], *stopped)) if control_plane else servers[0]
+        if not servers[-1] - MAX_KUBELET_SKEW <= kubelet[1] <= newest:
             world.violate(f"{machine.name}: a kubelet of minor version {kubelet[1]} beside API servers of {servers}")
 
 

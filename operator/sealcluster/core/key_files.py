@@ -14,12 +14,13 @@ IN_USE = {"ca": f"{_PKI}/ca", "etcd": f"{_PKI}/etcd/ca", "proxy": f"{_PKI}/front
 SUCCESSORS = {name: f"{_PKI}/successors/{name}" for name in IN_USE}
 """The same for the newest CA with its link, once CAs were replaced. During a rotation, kubelets trust only that one,
 so its key must outlive the records. No program on the host reads these files."""
+SERVICE_ACCOUNT_FILES = (f"{_PKI}/sa.pub", f"{_PKI}/sa.key")
 
 _STEMS = (*IN_USE.values(), *SUCCESSORS.values())
-AUTHORITY_FILES = tuple(f"{stem}.crt" for stem in _STEMS)
-OBSERVED_FILES = (ENCRYPTION_FILE, *AUTHORITY_FILES)
+SIGNING_FILES = (*(f"{stem}.crt" for stem in _STEMS), SERVICE_ACCOUNT_FILES[1])
+OBSERVED_FILES = (ENCRYPTION_FILE, *SIGNING_FILES)
 """Files whose digests tell which keys a host has."""
-KEY_FILES = (*OBSERVED_FILES, *(f"{stem}.key" for stem in _STEMS))
+KEY_FILES = (*OBSERVED_FILES, *(f"{stem}.key" for stem in _STEMS), SERVICE_ACCOUNT_FILES[0])
 
 
 def successor_files(pki: PKI) -> dict[str, str]:
@@ -38,7 +39,7 @@ def observed_files(pki: PKI) -> dict[str, str]:
     """Texts of those `OBSERVED_FILES` that a host with these keys has, by path."""
     files = {f"{stem}.crt": in_use(getattr(pki, name))[0] for name, stem in IN_USE.items()}
     files |= {path: text for path, text in successor_files(pki).items() if path in OBSERVED_FILES}
-    return {**files, ENCRYPTION_FILE: pki.encryption}
+    return {**files, ENCRYPTION_FILE: pki.encryption, SERVICE_ACCOUNT_FILES[1]: pki.sa[1]}
 
 
 def pair_in(files: Mapping[str, str], stem: str) -> Pair:

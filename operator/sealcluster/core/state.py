@@ -137,7 +137,7 @@ class Pending(StrEnum):
     """What is in etcd, and has to be written again after a restore."""
 
     VERSION = "version"
-    """The Kubernetes version in kubeadm's configuration, and the CA that `kubeadm join` finds."""
+    """The Kubernetes version in kubeadm's configuration, its role bindings, and the CA that `kubeadm join` finds."""
     SETTINGS = "settings"
     ADDONS = "addons"
     """kube-proxy and CoreDNS."""
@@ -200,7 +200,7 @@ class RanRecord(Record):
     images: Mapping[str, ImageRecord] = field(default_factory=dict)
     """What their references named, by name."""
     in_force: bool = False
-    """True while these fields replace those of the spec, because the control plane is built again from a snapshot."""
+    """True while these fields replace those of the spec, for a rebuild or for the join of a third member of etcd."""
 
 
 @dataclass(frozen=True, slots=True)

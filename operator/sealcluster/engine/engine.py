@@ -18,11 +18,12 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.action_results import ActionResults
 from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.budgets import Budgets, Limits
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
-from sealcluster.engine.observer import BackgroundObserver, Observer
+from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner
 from sealcluster.engine.polling import POLL, Pace, Polling
 from sealcluster.engine.ports import Desired, Ports
@@ -169,7 +170,7 @@ class Engine:
 
     # --- one pass ----------------------------------------------------------------------------------------------
     def _follow_wanted(self) -> None:
-        """Work towards the wanted spec, or towards the one that ran while a control plane is built again."""
+        """Work towards the wanted spec, or towards the one that ran while a control-plane host is built with it."""
         state, wanted = self._state_store.state, self._wanted
         self._returned = state.ran.in_force
         self._observer.desired = replace(wanted, spec=spec_that_ran(wanted.spec, state)) if self._returned else wanted
@@ -193,7 +194,7 @@ class Engine:
                 continue
             plans, phases = self._plans(view), self._planner.phases
             ready = (a for plan in plans.values() for a in plan.actions if not a.waiting_for and a.key not in view.failures)
-            if not await self._guard.record(view, working=any(not phases[a.phase].local for a in ready)):
+            if not await self._guard.record(view, [a for a in ready if not phases[a.phase].local]):
                 return view, plans, began
 
     async def _pass(self) -> Report:

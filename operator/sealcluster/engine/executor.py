@@ -68,7 +68,14 @@ class Executor:
                 raise StateConflict(error.message) from error
         if job.step != FENCE:
             await self._first_touch(host)
-        return await self._run(host, job, self._observer.fence, reason)
+        fence = self._observer.fence
+        try:
+            return await self._run(host, job, fence, reason)
+        except Fenced as error:
+            if self._observer.fence.number == fence.number:
+                raise
+            # We have raised our own number meanwhile, as a change of keys does. The next attempt tells who is right.
+            raise StateConflict(error.message) from error
 
     async def _run(self, host: str, job: Job, fence: Fence, reason: str) -> JobResult:
         facts = self._observer.facts.get(host)

@@ -76,7 +76,7 @@ class KeyReader:
         """The PKI with the hosts' keys."""
         if view.pki is None:
             return None
-        files = [files for files in self._files(view).values() if files]
+        files = list(self._files(view).values())
         return keys_of_hosts.with_keys_of_hosts(view.pki, files, self._observer.ports.certs.succeeds)
 
     def _files(self, view: ClusterView) -> dict[str, keys_of_hosts.Files]:

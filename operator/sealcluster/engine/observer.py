@@ -4,43 +4,35 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import partial
-from itertools import islice
-from typing import Any
 
-from sealcluster.api import DeletionPolicy, Host, Reboot
+from sealcluster.api import DeletionPolicy, Host
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
 from sealcluster.core.generation import Generation
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.key_files import AUTHORITY_FILES
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import CONNECT, Action, Failure, Hold, Problem
-from sealcluster.core.ports import PKI, Endpoint, FactsQuery, Fence, HostPort, HostTarget, Workload
+from sealcluster.core.ports import PKI, Endpoint, Fence, HostPort, HostTarget, Workload
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import BOOT_TIME, INITIALIZED, JOINED, ClusterView, HostView
+from sealcluster.core.view import BOOT_TIME, ClusterView
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, ssh_secrets, target
+from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.observations import Observation, ObservedFacts, make_view
+from sealcluster.engine.observed_certificates import judge_certificates
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.state_store import StateStore
-from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
-from sealcluster.rules.kubeadm_inputs import certificate_policy, node_identity
-from sealcluster.rules.load_balancer import balancer_targets
-from sealcluster.rules.preflight import checked_ports, join_ports, member_ports
 
 log = logging.getLogger("sealcluster.engine")
 
 NODES_SETTLE = 60.0
 """Seconds after the last change of the ready nodes during which their kubelets may still ask for certificates."""
-MAX_PROBED = 100
-"""Hosts that want to join to which a control-plane host connects at each observation."""
 FORECAST, FORECASTS = 120.0, 10
 """Seconds between looks for what would block planned drains, and the number of hosts that are looked at."""
 BOOT_POLL = 5.0
@@ -254,7 +246,7 @@ class Observer:
             async with self.budgets.observe:
                 connection = self.ports.hosts.host(reach)
                 self.connections[name] = connection
-                facts = await connection.facts(self._query(name))
+                facts = await connection.facts(facts_query(self, name))
         except SealError as error:
             if number >= observation.finished:
                 self._failed(name, observation, error, number, now)
@@ -271,7 +263,7 @@ class Observer:
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
         observation.error, observation.failures, observation.retry_at = None, 0, 0.0
         observation.track_pods(now)
-        self._check_certificates(name, observation)
+        judge_certificates(self, name, observation)
         ours = observation.facts.owner is not None and observation.facts.owner.cluster_id == self.state.cluster_id
         if ours and observation.facts.fence > self.state.fence:
             await self.state_store.raise_fence(observation.facts.fence)
@@ -289,108 +281,10 @@ class Observer:
         observation.facts = None
         observation.track_pods(now)
 
-    def _query(self, name: str) -> FactsQuery:
-        host = HostView(name, self.host_spec(name), self.state.inventory.get(name))
-        touched = host.entry is not None
-        checked = not touched or host.leaving or self.desired.deleting  # is it fit to join, is it clean enough to leave
-        balancers = balancer_targets(self.desired.spec) if touched and not host.is_control_plane else ()
-        etcd, certificates = touched and host.was_control_plane, touched and host.is_control_plane
-        ports = () if touched else checked_ports(self.desired.spec)
-        files = (ENCRYPTION_PATH,) if etcd and self.state.hardened else ()
-        authorities = AUTHORITY_FILES if etcd else ()
-        probe = (*self._join_targets(host), *self._joining_targets(host), *self._address_targets(host))
-        return FactsQuery(
-            files=(*files, *authorities),
-            directories=self.desired.spec.kubeadm.patch_directories,
-            etcd=etcd,
-            certificates=certificates,
-            probe=probe,
-            balancers=balancers,
-            ports=ports,
-            preflight=checked,
-            reboot=self.desired.spec.rollout.reboot is Reboot.IF_REQUIRED,
-        )
-
-    def _join_targets(self, host: HostView) -> tuple[tuple[str, int], ...]:
-        """What a host that is not part of the cluster must reach to join. Thousands may ask, so this looks at the serving hosts only."""
-        facts = self.observations[host.name].facts
-        joins = host.entry is None or (facts is not None and not facts.done(JOINED) and not facts.done(INITIALIZED))
-        if host.spec is None or host.leaving or not joins or not self.state.init.initialized:
-            return ()
-        ports = join_ports(self.desired.spec, control_plane=host.is_control_plane)
-        serving = sorted((self.cluster.ready_control_plane or {self.state.init.host}) - {host.name})
-        specs = (spec for spec in map(self.host_spec, serving) if spec is not None)
-        addresses = [HostView(h.name, h, self.state.inventory.get(h.name), self.facts.get(h.name)).node_ip for h in specs]
-        return tuple((address, port) for address in addresses for port in ports)
-
-    def _joining_targets(self, host: HostView) -> tuple[tuple[str, int], ...]:
-        """What a serving control-plane host must reach on hosts that want to join, without those that we cannot reach either."""
-        if host.leaving or host.name not in {self.state.init.host, *self.cluster.ready_control_plane}:
-            return ()
-        joining = (h for h in self.desired.spec.hosts if str(h.name) != host.name and self._may_join(str(h.name)))
-        return tuple(
-            (str(h.node_ip or h.address), port)
-            for h in islice(joining, MAX_PROBED)
-            for port in member_ports(self.desired.spec, control_plane=h.is_control_plane)
-        )
-
-    def _address_targets(self, host: HostView) -> tuple[tuple[str, int], ...]:
-        """Where another machine must not answer: the address that the control plane of a new cluster will have."""
-        endpoint = self.desired.spec.endpoint
-        new = host.entry is None and host.is_control_plane and not self.state.init.initialized
-        return ((str(endpoint.address), int(endpoint.port)),) if endpoint.address and new else ()
-
-    def _may_join(self, name: str) -> bool:
-        """True for a host that is not part of the cluster. One that was not observed yet is new if it is not in the inventory."""
-        observation = self.observations.get(name)
-        if observation is None or (observation.facts is None and observation.error is None):
-            return name not in self.state.inventory
-        return observation.facts is not None and not (observation.facts.done(JOINED) or observation.facts.done(INITIALIZED))
-
     def check_certificates(self) -> None:
         """Compare the observed certificates of all hosts with the policy again."""
         for name, observation in self.observations.items():
-            self._check_certificates(name, observation)
-
-    def _check_kubelet(self, observation: Observation) -> None:
-        pem = observation.facts.kubelet_certificate if observation.facts is not None else ""
-        observation.kubelet_expiry, observation.kubelet_of_former_authority = None, False
-        if not pem or self.pki is None:
-            return
-        try:
-            observation.kubelet_expiry = self.ports.certs.expiry(pem)
-            observation.kubelet_of_former_authority = self.ports.certs.is_of_former_authority(self.pki, pem)
-        except TerminalError as error:  # the file is the kubelet's own, and its Node shows whether it can use it
-            log.debug("reading the certificate of a kubelet: %s", error)
-
-    def _check_certificates(self, name: str, observation: Observation) -> None:
-        self._check_kubelet(observation)
-        spec = self.host_spec(name)
-        if spec is None or not spec.is_control_plane or observation.facts is None:
-            observation.missing_certificates, observation.expiry, observation.renewals = (), None, {}
-            return
-        view = self.view({})
-        host = view.hosts[name]
-        if self.pki is None or not view.version:
-            observation.missing_certificates = ("all",)
-            return
-        found = observation.facts.certificates
-        now = self.ports.clock.now() + min(0.0, observation.facts.skew)  # one wrong clock, here or there, makes no certificate expire
-        try:
-            identity, policy = node_identity(view, host), certificate_policy(view)
-            observation.missing_certificates = self.ports.certs.missing(self.pki, identity, policy, found, now)
-            observation.renewals = self.ports.certs.renewals(self.pki, identity, policy, found)
-        except SealError:  # unreadable kubeadm documents or invalid names: the phases that use them report this
-            observation.missing_certificates, observation.renewals = ("all",), {}
-            return
-        observation.expiry = min((end for end in map(self._expiry, found.values()) if end is not None), default=None)
-
-    def _expiry(self, pem: str) -> float | None:
-        """None for a text that is no certificate. It then counts as missing and is issued again."""
-        try:
-            return self.ports.certs.expiry(pem)
-        except TerminalError:
-            return None
+            judge_certificates(self, name, observation)
 
     def _requests_due(self, facts: ClusterFacts) -> bool:
         """Kubelets ask for a certificate when they first start, and again months later. So this is True often only while nodes change."""
@@ -469,52 +363,3 @@ class Observer:
     def view(self, running: Mapping[str, Action], names: tuple[str, ...] | None = None) -> ClusterView:
         """Everything known now, immutable. `names`: only these hosts."""
         return make_view(self, self.names() if names is None else names, running)
-
-
-CLUSTER = ""
-"""Stands for the new cluster's API among the names of hosts."""
-STORE = "/"
-"""Stands for the S3 store."""
-
-
-class BackgroundObserver:
-    """Observes in the background, so that a slow or unreachable host delays only itself. One observation of each host runs at a time."""
-
-    def __init__(self, observer: Observer) -> None:
-        self._observer = observer
-        self._tasks: dict[str, asyncio.Task[None]] = {}
-
-    @property
-    def tasks(self) -> frozenset[asyncio.Task[None]]:
-        """Observations that run, or have ended since the last `collect`."""
-        return frozenset(self._tasks.values())
-
-    def observe_hosts(self, names: Iterable[str]) -> None:
-        """Start to observe these hosts, unless that is already under way."""
-        for name in names:
-            self._start(name, partial(self._observer.observe_hosts, [name]))
-
-    def observe_cluster(self) -> None:
-        """Start to observe the new cluster's API."""
-        self._start(CLUSTER, self._observer.observe_cluster)
-
-    def observe_backups(self) -> None:
-        """Start to observe the S3 store, if it is time."""
-        if self._observer.backup_store.due(self._observer.desired):
-            self._start(STORE, self._observer.observe_backups)
-
-    def _start(self, name: str, observe: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        if name not in self._tasks:
-            self._tasks[name] = asyncio.create_task(observe(), name=f"observe {name or 'the API'} of {self._observer.desired.name}")
-
-    def collect(self) -> None:
-        """Remove observations that have ended. Raises errors that they could not contain, such as a newer operator."""
-        for name in [name for name, task in self._tasks.items() if task.done()]:
-            self._tasks.pop(name).result()
-
-    async def stop(self) -> None:
-        """Cancel all."""
-        for task in self._tasks.values():
-            task.cancel()
-        await asyncio.gather(*self._tasks.values(), return_exceptions=True)
-        self._tasks.clear()

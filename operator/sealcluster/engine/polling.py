@@ -7,9 +7,10 @@ from collections.abc import Mapping
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.backoff import CREDENTIAL_REASONS
 from sealcluster.engine.image_resolver import ImageResolver
-from sealcluster.engine.observer import BackgroundObserver, Observer
+from sealcluster.engine.observer import Observer
 from sealcluster.engine.scheduler import Scheduler
 from sealcluster.status.report import Report
 

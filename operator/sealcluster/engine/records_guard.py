@@ -14,7 +14,7 @@ from dataclasses import replace
 from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.core.errors import SealError
 from sealcluster.core.generation import Generation, new_manager
-from sealcluster.core.plan import Hold, PhasePlan
+from sealcluster.core.plan import Action, Hold, PhasePlan
 from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.key_reader import TIMEOUT, KeyReader
@@ -88,19 +88,19 @@ class RecordsGuard:
             return await self._update(what_ran.in_force)
         return self._hold(view, what_ran.wrong_version(view))
 
-    async def record(self, view: ClusterView, *, working: bool) -> bool:
-        """Begin a generation if the records have changed, and show it. `working`: something is about to be changed."""
+    async def record(self, view: ClusterView, work: Sequence[Action]) -> bool:
+        """Begin a generation if the records have changed, and show it. `work`: what is about to change it."""
         state, witnesses = view.state, generations.witnesses(view)
         # Without a witness, old records could count up to the hosts' generation unnoticed.
         if view.hold is not None or view.spec.paused or view.deleting or not view.initialized or not witnesses:
             return False
         if state.ran.in_force:
-            if not working and all(view.joined(host) or view.failing(host) for host in view.control_plane):
+            if all(action.housekeeping for action in work) and what_ran.may_go_on(view):
                 return await self._update(lambda s: replace(s, ran=replace(s.ran, in_force=False)))
         elif state.ran.spec and what_ran.caught_up(view):
             return await self._update(lambda s: replace(s, ran=RanRecord()) if s.accepted == state.accepted else s)
         current, parts = state.current_generation, self._parts(view)
-        if not current.number and not working:  # a cluster of an earlier release is left alone
+        if not current.number and not work:  # a cluster of an earlier release is left alone
             return False
         if not parts.items() <= dict(current.parts).items():
             keys = generations.keys_digest(view.pki)

@@ -67,7 +67,7 @@ class PKIStore:
         await self._stage(pki, replaces=False)
 
     async def replace(self, pki: PKI) -> None:
-        """Replace the stored certificate authorities. The other Secrets stay: people may have changed the keys in `<name>-encryption`."""
+        """Replace the certificate authorities and the service-account key. People may have changed `<name>-encryption`: it stays."""
         await self._stage(pki, replaces=True)
 
     async def replace_encryption(self, former: str, new: str) -> None:
@@ -95,7 +95,7 @@ class PKIStore:
         pki = self._staged(staged)
         replaces = json.loads(text_of(decode(staged), STAGED_KEY, self._source(STAGED))).get(REPLACES) is True
         try:
-            for suffix in AUTHORITIES if replaces else suffixes(pki):
+            for suffix in PAIRS if replaces else suffixes(pki):
                 await self._put(suffix, encode(_data(pki, suffix)), replaces=replaces)
         except StateConflict:
             await self._unstage(staged)

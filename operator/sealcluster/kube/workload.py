@@ -23,7 +23,8 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch
-from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CONFIGMAPS, DEPLOYMENTS, NODES, SECRETS
+from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DEPLOYMENTS, NODES, SECRETS
+from sealcluster.kube.role_bindings import kubeadm_bindings
 from sealcluster.kube.serving_requests import SIGNER, decision, undecided
 from sealcluster.kube.transport import Transport
 
@@ -158,6 +159,16 @@ class KubeWorkload:
                     await client.patch(SECRETS, metadata["name"], {}, metadata["namespace"])
 
         await self._call(write)
+
+    async def bind_roles(self, *, admins: bool) -> None:
+        """Create kubeadm's bindings. One that exists stays as it is: people may have changed it."""
+
+        async def create(client: KubeClient) -> None:
+            for binding in kubeadm_bindings(admins=admins):
+                with suppress(Conflict):
+                    await client.create(CLUSTER_ROLE_BINDINGS, binding)
+
+        await self._call(create)
 
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """Undecided requests of kubelets for serving certificates. The API server keeps decided ones for an hour."""

@@ -131,7 +131,7 @@ class ApplicationImages(Phase):
             if ApplicationImages.key(host.name, RUN, image.name) in view.running_keys or running_job(host, step):
                 return host
         for host in view.joined_control_plane:
-            if host.facts is None:
+            if host.facts is None or host.maintenance or host.leaving:  # no action of this phase starts there
                 continue
             job = host.facts.jobs.get(step)
             if host.done(step, identity) or (job is not None and job.digest == identity):

@@ -45,7 +45,8 @@ class Claim(Phase):
                 if view.images_for(host) and host.entry != _current(view, host):
                     actions.append(Action(self.name, UPDATE, host.name, "how to reach or clean it has changed"))
             elif host.name not in out:
-                waiting_for = firewalls if view.images_for(host) else "the cluster images"
+                # A host that old records lack may be part of the cluster, and wait for its update.
+                waiting_for = firewalls if view.desired_images(host) else "the cluster images"
                 actions.append(Action(self.name, CLAIM, host.name, "it belongs to no cluster", waiting_for))
         return PhasePlan(tuple(actions), tuple(changed_addresses(view, self.name)), done=done, total=len(view.desired))
 
@@ -124,7 +125,7 @@ def clean_scripts(view: ClusterView, host: HostView) -> tuple[str, ...]:
 
 def clean_env(view: ClusterView, host: HostView) -> dict[str, str]:
     """Environment of the clean scripts: the variables of the images' own env and the registry's address. Holds no secret."""
-    names = {name for image in image_set(view.images_for(host)) for name in image.env if "password" not in name.lower()}
+    names = {name for image in image_set(view.desired_images(host)) for name in image.env if "password" not in name.lower()}
     env = {name: value for name, value in host_env(view, host).items() if name in names}
     return {**env, "registryDomain": str(view.spec.registry.domain), "registryPort": str(view.spec.registry.port)}
 

@@ -7,19 +7,16 @@ This phase installs the service, and removes it when the spec has no address any
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.digest import digest
-from sealcluster.core.ops import HoldAddress, Job
-from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
+from sealcluster.core.paths import ADDRESS_FILES
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.certificates import certificates_ready
+from sealcluster.rules.control_plane_address import address_job, is_ours, service_runs
 
 INSTALL = ActionType("install", "install the service for the control plane's address", Stops.NOTHING)
 REMOVE = ActionType("remove", "remove the control plane's address", Stops.NOTHING)
 WAIT = ActionType("wait", "take the control plane's address", Stops.NOTHING)
-
-ADDRESS_JOB = "control-plane-address"
 
 
 class ControlPlaneAddress(Phase):
@@ -35,12 +32,12 @@ class ControlPlaneAddress(Phase):
         if not view.spec.endpoint.address:
             installed = [h for h in hosts if h.facts is not None and any(path in h.facts.files for path in ADDRESS_FILES)]
             return PhasePlan(tuple(Action(self.name, REMOVE, h.name, "spec.endpoint.address was removed") for h in installed))
-        missing = [h for h in hosts if not _runs(view, h)]
+        missing = [h for h in hosts if not service_runs(view, h)]
         first = min(missing, key=lambda h: (h.maintenance, self.key(h.name, INSTALL) in view.failures), default=None)
         actions = []
         for host in missing:
             waiting_for = "" if certificates_ready(view, host) else "its certificates"
-            if first is not None and host is not first and not _ours(view):
+            if first is not None and host is not first and not is_ours(view):
                 waiting_for = f"{first.name} to find the address unused"
             actions.append(Action(self.name, INSTALL, host.name, "the service does not run there", waiting_for, watch=(host.name,)))
         if hosts and not missing and not view.cluster.address_serves:
@@ -50,24 +47,4 @@ class ControlPlaneAddress(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Install or remove the service."""
-        endpoint = view.spec.endpoint
-        op = HoldAddress() if action.type is REMOVE else HoldAddress(str(endpoint.address), int(endpoint.port), unused=not _ours(view))
-        job = Job(ADDRESS_JOB, _identity(view), op, timeout=60)
-        await context.executor.run(action.host, job, reason="EndpointUnreachable")
-
-
-def _identity(view: ClusterView) -> str:
-    return digest(view.spec.endpoint.address or "", view.spec.endpoint.port)
-
-
-def _ours(view: ClusterView) -> bool:
-    """True if a host of this cluster may have the address already."""
-    return any(h.done(ADDRESS_JOB, _identity(view)) for h in view.joined_control_plane)
-
-
-def _runs(view: ClusterView, host: HostView) -> bool:
-    """True if the service runs on the host as we installed it."""
-    facts = host.facts
-    if facts is None or not facts.done(ADDRESS_JOB, _identity(view)) or facts.units.get(ADDRESS_UNIT) != "active":
-        return False
-    return all(path in facts.files and facts.files[path].actual == facts.files[path].recorded for path in ADDRESS_FILES)
+        await context.executor.run(action.host, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)

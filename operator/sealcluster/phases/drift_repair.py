@@ -32,6 +32,7 @@ from sealcluster.rules.drift_repair import (
     restorable_manifests,
     stopped_units,
 )
+from sealcluster.rules.etcd_restore import left_stopped
 from sealcluster.rules.rootfs_files import files_digest
 
 START = ActionType("start-units", "start units", Stops.NOTHING)
@@ -90,6 +91,8 @@ class DriftRepair(Phase):
                 continue
             copy = f"{COPIES}/{name}" if pod.healthy == pod.written else f"{COPIES}/healthy/{name}"
             remedy = f"once no restore of etcd is in progress, run on {host.name}: cp -p {copy} {MANIFESTS}/"
+            if left_stopped(host):  # its data may be older than those of other hosts
+                remedy = "a restore of etcd that these records do not know has stopped it; ask for one again: sealcluster restore"
             problems.append(Problem("EtcdUnhealthy", f"{text}, and SealCluster never starts etcd unasked", host.name, self.name, remedy))
         return problems
 

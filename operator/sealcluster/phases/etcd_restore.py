@@ -72,6 +72,7 @@ from sealcluster.rules.restore_checks import (
     newer_kubelet,
     obstacle,
     second_cluster,
+    source_given_up,
 )
 
 BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
@@ -216,7 +217,7 @@ def _running(view: ClusterView) -> PhasePlan:
         return PhasePlan((_action(view, ABORT, "", why),), total=1)
     source = source_of(view, view.state.restore.request)
     if source is not None and has_done(view, source, RESTORE_JOB):
-        return replace(_join(view, source), problems=lost_in_restore(view))
+        return replace(_join(view, source), problems=(*lost_in_restore(view), *source_given_up(view, source)))
     return replace(_replace(view, source), problems=lost_in_restore(view))
 
 

@@ -30,6 +30,7 @@ from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.bootstrap import INIT, INIT_CRI, script_job
+from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import cordoned, max_unavailable, pods_restart, third_member
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, MANIFESTS, edited_manifests
@@ -55,10 +56,12 @@ from sealcluster.rules.rollout_progress import (
     needs_drain,
     needs_settings,
     settings_stored,
+    spec_changed,
     update_begun,
     waits_for_update,
 )
 from sealcluster.rules.rollout_turns import Turns, reason_not_to_update, update_order
+from sealcluster.rules.what_ran import must_return
 
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD)
@@ -177,6 +180,8 @@ class Rollout(Phase):
         stored, joining = view.cluster.kubeadm_version, third_member(view)
         if joining is None or not view.updates.outdated_control_plane or stored in ("", view.version):
             return
+        if must_return(view):  # it joins with what ran
+            return
         text = (
             f"etcd has two members and stops with either of them, and {joining.name} can join only with {stored}, not with {view.version}"
         )
@@ -218,6 +223,9 @@ class Rollout(Phase):
             await executor.update_state(lambda state: _recorded(view, state))
             return
         host = view.hosts[action.host]
+        if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
+            # This release's service may differ. Its restart can move the address, so it waits for a person's update.
+            await executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
         if action.type is DRAIN:
             await self._drain(context, view, host, action)
         elif action.type is UPGRADE:

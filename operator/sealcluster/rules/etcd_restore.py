@@ -106,6 +106,14 @@ def must_resume(view: ClusterView, host: HostView) -> bool:
     return not all(host.done(RESUME_JOB) and host.facts.after(RESUME_JOB, step) for step in steps)
 
 
+def left_stopped(host: HostView) -> bool:
+    """True if a restore has stopped this host's control plane, and nothing has started it since."""
+    facts = host.facts
+    if facts is None or STOP_JOB not in facts.journal:
+        return False
+    return not any(facts.done(step) and facts.after(step, STOP_JOB) for step in (RESTORE_JOB, START_JOB, RESUME_JOB))
+
+
 def before_restore(host: HostView, step: str) -> bool:
     """True if this step was done before etcd was restored, so that its effect on the cluster may be lost."""
     return host.facts is not None and not (host.facts.after(step, STOP_JOB) and host.facts.after(step, RETURNED))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from enum import StrEnum
 
 from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
@@ -17,10 +18,11 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView, HostView
 
 AUTHORITIES, ENCRYPTION, HOSTS = "authorities", "encryption", "spec.hosts"
-_TEXTS, _RESTORE, _PROGRESS = "texts", "restore", "progress"
+_SERVICE_ACCOUNTS, _TEXTS, _RESTORE, _PROGRESS = "serviceAccounts", "texts", "restore", "progress"
 _WORDS = {
     AUTHORITIES: "other certificate authorities",
     ENCRYPTION: "other keys that encrypt Secrets",
+    _SERVICE_ACCOUNTS: "another service-account key",
     _TEXTS: "other texts from Secrets and ConfigMaps",
     _RESTORE: "a later restore of etcd",
 }
@@ -28,6 +30,14 @@ _SETTINGS = ("images", "env", "configs", "network", "endpoint", "registry", "kub
 """Fields of the spec that shape the cluster. The others tell how this manager works: logins, pause, deletion."""
 _SHOWN = 5
 """Hosts that a message names."""
+
+
+class RestoreStage(StrEnum):
+    """How far the latest restore has come, as a generation tells it."""
+
+    ENDED = "0"
+    RUNNING = "1"
+    CATCHING_UP = "2"
 
 
 # --- what the records hold -------------------------------------------------------------------------------------------
@@ -46,7 +56,8 @@ def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
 
 def key_parts(pki: PKI) -> dict[str, str]:
     """Digests of the keys that can change."""
-    return {AUTHORITIES: _short([pki.ca[0], pki.etcd[0], pki.proxy[0]]), ENCRYPTION: _short(pki.encryption)}
+    authorities = _short([pki.ca[0], pki.etcd[0], pki.proxy[0]])
+    return {AUTHORITIES: authorities, ENCRYPTION: _short(pki.encryption), _SERVICE_ACCOUNTS: _short(pki.sa[0])}
 
 
 def keys_digest(pki: PKI | None) -> str:
@@ -67,8 +78,10 @@ def other_parts(view: ClusterView) -> dict[str, str]:
 
 
 def _restore_part(state: StateRecord) -> str:
-    """The digest of the latest request as `core.requests` keeps it, and one digit for whether it runs."""
-    return f"{digest(state.restore.request)[:16]}{state.restore.running:d}"
+    """The digest of the latest request as `core.requests` keeps it, and one digit for its stage."""
+    record = state.restore
+    stage = RestoreStage.RUNNING if record.running else RestoreStage.CATCHING_UP if record.pending else RestoreStage.ENDED
+    return f"{digest(record.request)[:16]}{stage.value}"
 
 
 def _short(value: object) -> str:
@@ -127,11 +140,11 @@ def differences(view: ClusterView, unknown: Sequence[Generation], parts: Mapping
     return found
 
 
-def restored_since(view: ClusterView) -> str:
-    """Digest of the request, if newer records have begun or finished a restore of etcd that these do not know."""
+def restored_since(view: ClusterView) -> tuple[str, str] | None:
+    """Digest of the request and its stage, if newer records have begun or finished a restore of etcd that these do not know."""
     newer = next((dict(generation.parts) for generation in shown(view) if not view.state.knows(generation)), {})
     ours = other_parts(view)[_RESTORE]
-    return "" if newer.get(_RESTORE, ours) == ours else newer[_RESTORE][:-1]
+    return None if newer.get(_RESTORE, ours) == ours else (newer[_RESTORE][:-1], newer[_RESTORE][-1])
 
 
 def released(view: ClusterView) -> list[HostView]:

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from sealcluster.core.authorities import Pair, certificates, keys
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.key_files import ENCRYPTION_FILE, IN_USE, SUCCESSORS, pair_in
+from sealcluster.core.key_files import ENCRYPTION_FILE, IN_USE, SERVICE_ACCOUNT_FILES, SUCCESSORS, pair_in
 from sealcluster.core.ports import PKI
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, with_keys_of
 
@@ -36,6 +36,9 @@ def unknown_keys(pki: PKI, hosts: Mapping[str, Files], succeeds: Succeeds, *, ed
         for host, files in hosts.items():
             if _unknown(pair_in(files, SUCCESSORS[name]), ours, succeeds):
                 found[host].append(f"{SUCCESSORS[name]}.crt")
+    if _other_service_account_key(pki, list(hosts.values())) is not None:
+        for paths in found.values():
+            paths.append(SERVICE_ACCOUNT_FILES[1])
     for host, files in hosts.items():
         if pki.encryption and (text := _encryption(files)):
             needed = key_in_use(text) if edited else encryption_keys(text)
@@ -45,7 +48,7 @@ def unknown_keys(pki: PKI, hosts: Mapping[str, Files], succeeds: Succeeds, *, ed
 
 
 def with_keys_of_hosts(pki: PKI, hosts: Sequence[Files], succeeds: Succeeds) -> PKI:
-    """The PKI with the newest CAs, and with every encryption key of both sides. The most recent host comes first."""
+    """The PKI with the newest CAs and service-account key, and every encryption key. The most recent host comes first."""
     ca, etcd, proxy = (_newest(name, getattr(pki, name), hosts, succeeds) for name in ("ca", "etcd", "proxy"))
     texts = [text for text in map(_encryption, hosts) if text]
     encryption = pki.encryption
@@ -53,7 +56,17 @@ def with_keys_of_hosts(pki: PKI, hosts: Sequence[Files], succeeds: Succeeds) -> 
         encryption = texts[0]
         for other in (*texts[1:], pki.encryption):
             encryption = with_keys_of(encryption, other)
-    return replace(pki, ca=ca, etcd=etcd, proxy=proxy, encryption=encryption)
+    sa = _other_service_account_key(pki, hosts) or pki.sa
+    return replace(pki, ca=ca, etcd=etcd, proxy=proxy, sa=sa, encryption=encryption)
+
+
+def _other_service_account_key(pki: PKI, hosts: Sequence[Files]) -> Pair | None:
+    """The hosts' pair, if none of them signs with ours any more. Only people replace it; our next renewal would undo that."""
+    public, private = SERVICE_ACCOUNT_FILES
+    pairs = [(files.get(public, ""), files.get(private, "")) for files in hosts]
+    if not all(_private_keys(pair) not in ([], _private_keys(pki.sa)) for pair in pairs):
+        return None
+    return next((pair for pair in pairs if pair[0]), None)
 
 
 def _encryption(files: Files) -> str:
@@ -66,7 +79,11 @@ def _encryption(files: Files) -> str:
 
 def _keys(pair: Pair) -> list[str]:
     """The private keys of a CA in a form that can be compared; none if it is damaged."""
-    return ["".join(key.split()) for key in keys(pair)] if certificates(pair) else []
+    return _private_keys(pair) if certificates(pair) else []
+
+
+def _private_keys(pair: Pair) -> list[str]:
+    return ["".join(key.split()) for key in keys(pair)]
 
 
 def _unknown(theirs: Pair, ours: Pair, succeeds: Succeeds) -> bool:

@@ -164,6 +164,21 @@ def lost_in_restore(view: ClusterView) -> tuple[Problem, ...]:
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
+def source_given_up(view: ClusterView, source: HostView) -> tuple[Problem, ...]:
+    """The problem of a restore whose new etcd stays down on a host that leaves. Nothing is repaired or renewed there."""
+    if not source.leaving or out_of_reach(source) or source.etcd_down_for < LOST_AFTER:
+        return ()
+    request = view.state.restore.request
+    text = f"restoring etcd from {request}: it does not run on {source.name}, which leaves the cluster"
+    other = _other_snapshot(view, parse_request(request)[1])
+    remedy = f"repair etcd on {source.name}"
+    if other:
+        value = unused_value(view.state, RESTORE_ANNOTATION, other)
+        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {RESTORE_ANNOTATION}={value}"
+        remedy = f"restore another snapshot: {command}"
+    return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
+
+
 def _lost(view: ClusterView) -> list[HostView]:
     """Control-plane hosts that have been out of reach for so long that they do not just reboot.
 
@@ -177,13 +192,20 @@ def _lost(view: ClusterView) -> list[HostView]:
 
 def _restore_another(view: ClusterView, lost: Iterable[HostView], revision: float = math.inf) -> str:
     """The remedy that restores the newest usable snapshot that is left, up to this revision if there is one."""
+    other = _other_snapshot(view, revision)
+    if not other:
+        command = "sealcluster recover BACKUP --identity FILE --rebuild"
+        return f"{BRING_BACK}, build the control plane again from a backup: {command}"
+    return _restore_without(view, lost, other)
+
+
+def _other_snapshot(view: ClusterView, revision: float) -> str:
     hosts = (h for h in control_plane_on_record(view) if not h.leaving and not replaced(h))
     snapshots = [(s.revision, h.name) for h in hosts if h.facts for s in h.facts.snapshots if is_readable(view, s)]
     if not snapshots:
-        command = "sealcluster recover BACKUP --identity FILE --rebuild"
-        return f"{BRING_BACK}, build the control plane again from a backup: {command}"
+        return ""
     number, name = max((s for s in snapshots if s[0] <= revision), default=min(snapshots))
-    return _restore_without(view, lost, f"{name}/{number}")
+    return f"{name}/{number}"
 
 
 def _restore_without(view: ClusterView, lost: Iterable[HostView], request: str) -> str:

@@ -1,7 +1,8 @@
 """The images and settings that a cluster runs while its spec asks for others. Backups and rebuilds need these.
 
 An upgrade may wait for its approval for weeks. A control plane that is built from a snapshot of that time must not
-make the upgrade on the way.
+make the upgrade on the way. And a host that replaces a lost member of etcd joins with what runs, before an upgrade
+stops one of the two members that are left.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.upgrade_path import minor
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.disruption import third_member
 
 _ROLLED_OUT = ("images", "env", "configs", "network", "kubeadm")
 """Fields of the spec that reach hosts only with an update."""
@@ -65,10 +67,19 @@ def as_in_snapshot(state: StateRecord, spec: SealClusterSpec, version: str) -> S
 
 
 def must_return(view: ClusterView) -> bool:
-    """True if a rebuild has to use what ran, because the spec's images are of another version than the snapshot."""
+    """True if a control-plane host must be built with what ran, because the spec's images are of another version."""
     state, ran = view.state, view.state.ran
-    known = bool(state.rebuild and ran.spec) and not ran.in_force and ran.version == state.version
-    return known and view.rootfs is not None and view.version != state.version
+    if not ran.spec or ran.in_force or view.rootfs is None or view.version == ran.version:
+        return False
+    if state.rebuild:
+        return ran.version == state.version
+    joining = third_member(view) if view.cluster.kubeadm_version == ran.version and not view.deleting else None
+    return joining is not None and not view.failing(joining)
+
+
+def may_go_on(view: ClusterView) -> bool:
+    """True once the control plane is as complete as it can get with what ran."""
+    return all(view.joined(host) or view.failing(host) for host in view.control_plane)
 
 
 def in_force(state: StateRecord) -> StateRecord:

@@ -1,7 +1,8 @@
-"""Structural schemas: defaults, pruning, validation. CEL rules are not evaluated (tests on a real API server cover them)."""
+"""Structural schemas: defaults, pruning, validation. Of CEL rules, only patterns are evaluated (a real API server tests the rest)."""
 
 from __future__ import annotations
 
+import json
 import re
 from typing import Any
 
@@ -80,6 +81,9 @@ def _string(value: str, schema: Schema, path: str) -> Causes:
         found.append((path, f"should be at least {schema['minLength']} chars long"))
     if "pattern" in schema and not re.search(schema["pattern"], value):
         found.append((path, f"should match '{schema['pattern']}'"))
+    for rule in schema.get("x-kubernetes-validations", ()):
+        if (pattern := re.fullmatch(r'self\.matches\((".*")\)', rule["rule"])) and not re.search(json.loads(pattern[1]), value):
+            found.append((path, rule["message"]))
     return found
 
 

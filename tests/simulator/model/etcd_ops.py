@@ -27,7 +27,7 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 
 WRITES_PER_SECOND = 10
-CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "settings", "writes", "encrypted_at")
+CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "settings", "writes", "encrypted_at", "admins_bound")
 """Attributes of a cluster that are in its etcd."""
 
 
@@ -162,6 +162,8 @@ async def refresh_configuration(run: Execution, op: RefreshConfiguration) -> Non
     await run.spend(1.0)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "reading the ConfigMap cluster-info: the API server does not answer")
+    if version_numbers(op.version) >= (1, 29) and not kube.admins_bound:
+        raise Failed(1, 'configmaps "kubeadm-config" is forbidden: User "kubernetes-admin" cannot get resource "configmaps"')
     kube.version = op.version
     if op.config:
         if op.node not in kube.nodes:

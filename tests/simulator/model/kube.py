@@ -82,6 +82,8 @@ class ModelKube:
     """Names in each kubelet's approved serving certificate, by Node."""
     encrypted_at: float = 0.0
     """When all Secrets were last written again."""
+    admins_bound: bool = False
+    """True if the group kubeadm:cluster-admins has its role. From v1.29 on, admin.conf has no rights without it."""
     former_etcd: list[EtcdCluster] = field(default_factory=list)
     """Clusters that restores and rebuilds have replaced. Machines that still have their data go on with them."""
     _uids: int = 0

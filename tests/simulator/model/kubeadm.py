@@ -353,6 +353,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     if op.first:
         _check_versions(run, kube, op.version)
         kube.version = op.version
+        kube.admins_bound |= version_numbers(op.version) >= (1, 29)
     elif kube.version != op.version:
         raise Failed(1, f"the cluster's configuration is of {kube.version}")
     if op.role == "control-plane":

@@ -129,6 +129,10 @@ class ModelWorkload:
         """Write every Secret again."""
         (await self._kube("encrypting Secrets")).encrypted_at = self._world.now()
 
+    async def bind_roles(self, *, admins: bool) -> None:
+        """Create kubeadm's role bindings."""
+        (await self._kube("creating role bindings")).admins_bound |= admins
+
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """Requests of kubelets for serving certificates."""
         return tuple((await self._kube("listing certificate requests")).serving_requests.values())

@@ -8,6 +8,7 @@ import contextvars
 from collections.abc import Coroutine, Iterator, Mapping
 from typing import Any
 
+from sealcluster.core.images import version_numbers
 from simulator.clock import true_time
 from simulator.model.control_plane import ControlPlanes
 from simulator.model.etcd import EtcdCluster, Member
@@ -79,6 +80,7 @@ class ModelWorld:
         """Create a cluster, as `kubeadm init` does."""
         number = len(self.control_planes.by_ca) + self.ledger.init_starts[owner]
         kube = ModelKube(owner, ca, domain, port, version, EtcdCluster(f"{self.seed & 0xFFFF:08x}{number:08x}", self._member_alive))
+        kube.admins_bound = version_numbers(version) >= (1, 29)
         if (before := self.control_planes.by_ca.get(ca)) is not None:
             kube.former_etcd = [*before.former_etcd, before.etcd]
         self.control_planes.by_ca[ca] = kube

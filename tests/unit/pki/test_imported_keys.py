@@ -51,6 +51,15 @@ def test_newer_authorities_are_found_and_imported_from_the_most_advanced_host(st
         assert lacks(stages[theirs], *hosts) == {}
 
 
+def test_a_service_account_key_counts_once_all_hosts_have_another_one(stages):
+    ours = stages[0]
+    theirs = replace(ours, sa=create_pki(NOW, YEAR, KeyAlgorithm.ECDSA_P256).sa)
+    assert lacks(ours, on_host(theirs), edited=True) == {"m1": ["/etc/kubernetes/pki/sa.key"]}
+    assert with_keys_of_hosts(ours, [on_host(theirs)], is_successor) == theirs
+    assert lacks(ours, on_host(theirs), on_host(ours)) == {}
+    assert with_keys_of_hosts(ours, [on_host(theirs), on_host(ours)], is_successor) == ours
+
+
 def test_damaged_files_hold_no_keys(stages):
     damaged = dict.fromkeys(on_host(stages[1]), "garbage")
     assert lacks(stages[0], damaged) == {}

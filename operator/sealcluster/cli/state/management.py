@@ -29,7 +29,7 @@ from typing import ParamSpec, TypeVar
 
 from sealcluster.cli.state import private_files
 from sealcluster.core import evidence
-from sealcluster.core.backup_content import AUTHORITIES, ENCRYPTION, PKI_FILES, pki_files, pki_of
+from sealcluster.core.backup_content import ENCRYPTION, PAIRS, PKI_FILES, pki_files, pki_of
 from sealcluster.core.errors import StateConflict, TerminalError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import PKI, Credentials, PullAuth
@@ -190,7 +190,7 @@ class LocalManagement:
             private_files.write_folder(self._path("pki"), files)
 
     def _replace_pki(self, pki: PKI) -> None:
-        new = {name: text.encode() for name, text in pki_files(pki).items() if name.partition(".")[0] in AUTHORITIES}
+        new = {name: text.encode() for name, text in pki_files(pki).items() if name.partition(".")[0] in PAIRS}
         with self._locked():
             self._finish_replacement()
             # People may have changed the keys in encryption.yaml.

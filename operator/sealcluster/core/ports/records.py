@@ -34,7 +34,7 @@ class Management(Protocol):
         ...
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Replace the certificate authorities, all or none. The rest of the PKI stays as it is stored."""
+        """Replace the certificate authorities and the service-account key, all or none. The rest stays as stored."""
         ...
 
     async def replace_encryption(self, former: str, new: str) -> None:

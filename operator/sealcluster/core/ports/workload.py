@@ -63,6 +63,10 @@ class Workload(Protocol):
         """Write every Secret again, unchanged. API servers then encrypt it with the newest key."""
         ...
 
+    async def bind_roles(self, *, admins: bool) -> None:
+        """Create the role binding of the API servers' client for kubelets, and with `admins` that of admin.conf."""
+        ...
+
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """Return the undecided requests of kubelets for serving certificates."""
         ...

@@ -9,11 +9,13 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.authorities import in_use
 from sealcluster.core.digest import digest
+from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import Job, RefreshConfiguration
 from sealcluster.core.state import Pending, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.phases.steps.upgrade import TOOLS
+from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.after_restore import Refresh, former_nodes
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
@@ -24,6 +26,8 @@ REFRESH_JOB = "etcd-restore-refresh"
 async def refresh_configuration(context: Context, view: ClusterView, refresh: Refresh) -> None:
     """Write kubeadm's configuration, with the kubeadm of the version that the control plane runs."""
     assert view.pki is not None
+    if Pending.VERSION in refresh.parts:
+        await _bind_roles(context)
     host, config = refresh.host, b""
     parts: tuple[str, ...] = ()
     if refresh.parts != {Pending.VERSION}:
@@ -46,6 +50,16 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
     )
     await context.executor.run(host.name, Job(REFRESH_JOB, identity, op, timeout=300), reason=Reason.RESTORE_FAILED)
     await _done(context, view, refresh.parts)
+
+
+async def _bind_roles(context: Context) -> None:
+    """Certificates of later versions get their rights from role bindings, and kubeadm itself needs one of them.
+
+    If a snapshot of such a version lacks the binding of admin.conf, a person has revoked it on purpose.
+    """
+    workload = context.executor.workload
+    restored = version_numbers(await workload.kubeadm_version())
+    await workload.bind_roles(admins=bool(restored) and restored < (1, SUPER_ADMIN_MINOR))
 
 
 async def delete_former_nodes(context: Context, view: ClusterView) -> None:

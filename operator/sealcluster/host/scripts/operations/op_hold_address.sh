@@ -32,7 +32,10 @@ if [ -n "$address" ]; then
 	esac
 	put_all "$R" || fail "$doing: writing files failed: the disk may be full: $(disk_usage "$S")"
 	systemctl daemon-reload
-	systemctl enable -q "$unit" && systemctl restart "$unit" || fail "$doing: starting $unit failed"
+	# A restart can move the address, so only new files get one. They are on record once the service runs with them.
+	verb=start
+	if [ -s in/moves ] || ! [ -s "$S/managed" ] || grep -q -v -x -F -f "$S/managed" in/files.sums; then verb=restart; fi
+	systemctl enable -q "$unit" && systemctl "$verb" "$unit" || fail "$doing: starting $unit failed"
 else
 	[ ! -e "$R/etc/systemd/system/$unit" ] || systemctl disable -q --now "$unit" || fail "removing $unit: stopping it failed"
 	while read -r path; do

@@ -1,0 +1,58 @@
+"""Runs observations beside the passes of the engine."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Iterable
+from functools import partial
+from typing import Any
+
+from sealcluster.engine.observer import Observer
+
+CLUSTER = ""
+"""Stands for the new cluster's API among the names of hosts."""
+STORE = "/"
+"""Stands for the S3 store."""
+
+
+class BackgroundObserver:
+    """Observes in the background, so that a slow or unreachable host delays only itself. One observation of each host runs at a time."""
+
+    def __init__(self, observer: Observer) -> None:
+        self._observer = observer
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+
+    @property
+    def tasks(self) -> frozenset[asyncio.Task[None]]:
+        """Observations that run, or have ended since the last `collect`."""
+        return frozenset(self._tasks.values())
+
+    def observe_hosts(self, names: Iterable[str]) -> None:
+        """Start to observe these hosts, unless that is already under way."""
+        for name in names:
+            self._start(name, partial(self._observer.observe_hosts, [name]))
+
+    def observe_cluster(self) -> None:
+        """Start to observe the new cluster's API."""
+        self._start(CLUSTER, self._observer.observe_cluster)
+
+    def observe_backups(self) -> None:
+        """Start to observe the S3 store, if it is time."""
+        if self._observer.backup_store.due(self._observer.desired):
+            self._start(STORE, self._observer.observe_backups)
+
+    def _start(self, name: str, observe: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        if name not in self._tasks:
+            self._tasks[name] = asyncio.create_task(observe(), name=f"observe {name or 'the API'} of {self._observer.desired.name}")
+
+    def collect(self) -> None:
+        """Remove observations that have ended. Raises errors that they could not contain, such as a newer operator."""
+        for name in [name for name, task in self._tasks.items() if task.done()]:
+            self._tasks.pop(name).result()
+
+    async def stop(self) -> None:
+        """Cancel all."""
+        for task in self._tasks.values():
+            task.cancel()
+        await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+        self._tasks.clear()

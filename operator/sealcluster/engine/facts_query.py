@@ -1,0 +1,84 @@
+"""What to ask of each host, by its role and by how far it has joined."""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import TYPE_CHECKING
+
+from sealcluster.api import Reboot
+from sealcluster.core.key_files import SIGNING_FILES
+from sealcluster.core.ports import FactsQuery
+from sealcluster.core.view import INITIALIZED, JOINED, HostView
+from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.rules.load_balancer import balancer_targets
+from sealcluster.rules.preflight import checked_ports, join_ports, member_ports
+
+if TYPE_CHECKING:
+    from sealcluster.engine.observer import Observer
+
+MAX_PROBED = 100
+"""Hosts that want to join to which a control-plane host connects at each observation."""
+
+
+def facts_query(observer: Observer, name: str) -> FactsQuery:
+    """What to ask of this host now."""
+    host = HostView(name, observer.host_spec(name), observer.state.inventory.get(name))
+    touched = host.entry is not None
+    checked = not touched or host.leaving or observer.desired.deleting  # is it fit to join, is it clean enough to leave
+    balancers = balancer_targets(observer.desired.spec) if touched and not host.is_control_plane else ()
+    etcd, certificates = touched and host.was_control_plane, touched and host.is_control_plane
+    ports = () if touched else checked_ports(observer.desired.spec)
+    files = (ENCRYPTION_PATH,) if etcd and observer.state.hardened else ()
+    authorities = SIGNING_FILES if etcd else ()
+    probe = (*_join_targets(observer, host), *_joining_targets(observer, host), *_address_targets(observer, host))
+    return FactsQuery(
+        files=(*files, *authorities),
+        directories=observer.desired.spec.kubeadm.patch_directories,
+        etcd=etcd,
+        certificates=certificates,
+        probe=probe,
+        balancers=balancers,
+        ports=ports,
+        preflight=checked,
+        reboot=observer.desired.spec.rollout.reboot is Reboot.IF_REQUIRED,
+    )
+
+
+def _join_targets(observer: Observer, host: HostView) -> tuple[tuple[str, int], ...]:
+    """What a host that is not part of the cluster must reach to join. Thousands may ask, so this looks at the serving hosts only."""
+    facts = observer.observations[host.name].facts
+    joins = host.entry is None or (facts is not None and not facts.done(JOINED) and not facts.done(INITIALIZED))
+    if host.spec is None or host.leaving or not joins or not observer.state.init.initialized:
+        return ()
+    ports = join_ports(observer.desired.spec, control_plane=host.is_control_plane)
+    serving = sorted((observer.cluster.ready_control_plane or {observer.state.init.host}) - {host.name})
+    specs = (spec for spec in map(observer.host_spec, serving) if spec is not None)
+    addresses = [HostView(h.name, h, observer.state.inventory.get(h.name), observer.facts.get(h.name)).node_ip for h in specs]
+    return tuple((address, port) for address in addresses for port in ports)
+
+
+def _joining_targets(observer: Observer, host: HostView) -> tuple[tuple[str, int], ...]:
+    """What a serving control-plane host must reach on hosts that want to join, without those that we cannot reach either."""
+    if host.leaving or host.name not in {observer.state.init.host, *observer.cluster.ready_control_plane}:
+        return ()
+    joining = (h for h in observer.desired.spec.hosts if str(h.name) != host.name and _may_join(observer, str(h.name)))
+    return tuple(
+        (str(h.node_ip or h.address), port)
+        for h in islice(joining, MAX_PROBED)
+        for port in member_ports(observer.desired.spec, control_plane=h.is_control_plane)
+    )
+
+
+def _address_targets(observer: Observer, host: HostView) -> tuple[tuple[str, int], ...]:
+    """Where another machine must not answer: the address that the control plane of a new cluster will have."""
+    endpoint = observer.desired.spec.endpoint
+    new = host.entry is None and host.is_control_plane and not observer.state.init.initialized
+    return ((str(endpoint.address), int(endpoint.port)),) if endpoint.address and new else ()
+
+
+def _may_join(observer: Observer, name: str) -> bool:
+    """True for a host that is not part of the cluster. One that was not observed yet is new if it is not in the inventory."""
+    observation = observer.observations.get(name)
+    if observation is None or (observation.facts is None and observation.error is None):
+        return name not in observer.state.inventory
+    return observation.facts is not None and not (observation.facts.done(JOINED) or observation.facts.done(INITIALIZED))
