@@ -132,13 +132,9 @@ def renewal(seed, crash_at, side):
 @pytest.mark.thorough
 @pytest.mark.parametrize("side", ["before", "during", "after"])
 def test_a_crash_at_any_effect_is_made_good(side):
-    whole = renewal(1, 0, "before")
-    assert whole.problems == []
+    whole, crashes = scenarios.crashes(lambda crash_at: renewal(1, crash_at, side), lambda _: [side])
     assert len(whole.effects) >= 10, "three jobs on each host, and the published kubeconfig"
-    for number in range(1, len(whole.effects) + 1):
-        outcome = renewal(1, number, side)
-        assert outcome.problems == [], (number, whole.effects[number - 1])
-        assert scenarios.differences(whole.state, outcome.state) == [], (number, whole.effects[number - 1])
+    assert [str(crashed) for crashed in crashes if crashed.problems] == []
 
 
 @pytest.mark.thorough

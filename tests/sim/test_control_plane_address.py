@@ -132,24 +132,19 @@ EDITS = {
 @pytest.mark.parametrize("edit", EDITS)
 def test_an_edit_of_the_address_survives_the_operators_death_at_every_effect(edit):
     before, after = EDITS[edit]
-    smooth = scenarios.edit(before, after, seed=11)
-    assert smooth.problems == []
+    smooth, crashes = scenarios.crashes(lambda crash_at: scenarios.edit(before, after, 11, crash_at), scenarios.one_side())
     assert smooth.state["addresses"] == ([after.endpoint.address] if after.endpoint.address else [])
-    for number, effect in enumerate(smooth.effects, start=1):
-        side = SIDES[number % 3]
-        outcome = scenarios.edit(before, after, seed=11, crash_at=number, side=side)
-        assert outcome.problems == [], f"{side} effect {number} ({effect})"
-        assert outcome.state["addresses"] == smooth.state["addresses"], f"{side} effect {number} ({effect})"
+    for crashed in crashes:
+        assert crashed.outcome.problems == [], str(crashed)
+        assert crashed.outcome.state["addresses"] == smooth.state["addresses"], str(crashed)
 
 
 @pytest.mark.timeout(3600)
 def test_a_deletion_removes_the_address_wherever_the_operator_dies():
     spec = with_address(FIRST, *CONTROL_PLANE)
-    smooth = scenarios.delete(spec, seed=12)
-    assert smooth.problems == []
-    for number in range(1, len(smooth.effects) + 1, 4):
-        outcome = scenarios.delete(spec, seed=12, crash_at=number, side=SIDES[number % 3])
-        assert outcome.problems == [], f"effect {number} ({smooth.effects[number - 1]})"
+    for crashed in scenarios.crashes(lambda crash_at: scenarios.delete(spec, 12, crash_at), scenarios.one_side(4))[1]:
+        outcome = crashed.outcome
+        assert outcome.problems == [], str(crashed)
         assert outcome.state["addresses"] == []
         assert not any(ADDRESS_UNIT in machine["units"] for machine in outcome.state["machines"].values())
 

@@ -7,7 +7,6 @@ import pytest
 from sealcluster.phases.distribute_rootfs import EXCHANGE_PORT
 from sim.lives import cluster, job_runs, live
 from simulator import scenarios
-from simulator.effects import SIDES
 from simulator.model.catalog import VERSION, with_layers
 
 ALL = bool(os.environ.get("SEALCLUSTER_EVERY_EFFECT"))
@@ -108,12 +107,7 @@ def test_a_bad_host_holds_up_nobody(fault):
 @pytest.mark.timeout(3600)
 def test_a_creation_survives_the_operators_death_at_any_effect():
     spec = cluster("m1", *WORKERS[:5])
-    smooth = scenarios.create(spec, seed=5)
-    assert smooth.problems == []
+    sides = scenarios.all_sides() if ALL else scenarios.one_side(9)
+    smooth, crashes = scenarios.crashes(lambda crash_at: scenarios.create(spec, 5, crash_at), sides)
     assert any("exchange-parts" in effect for effect in smooth.effects)
-    for number in range(1, len(smooth.effects) + 1, 1 if ALL else 9):
-        for side in SIDES if ALL else (SIDES[number % 3],):
-            outcome = scenarios.create(spec, seed=5, crash_at=number, side=side)
-            where = f"{side} effect {number} ({smooth.effects[number - 1]})"
-            assert outcome.problems == [], where
-            assert scenarios.differences(smooth.state, outcome.state) == [], where
+    assert [str(crashed) for crashed in crashes if crashed.problems] == []

@@ -168,12 +168,10 @@ def test_hosts_survive_the_operators_death_at_any_effect(back, side):
     names, more = ("m1", "m2", "m3", "w1"), {"rollout": {"maxUnavailable": 2}}
     at_work, aside = cluster(*names, **more), cluster(*names, aside=["m1", "w1"], **more)
     before, after = (aside, at_work) if back else (at_work, aside)
-    smooth = scenarios.edit(before, after, seed=3, created=at_work)
-    assert smooth.problems == []
-    for number in range(1, len(smooth.effects) + 1):
-        outcome = scenarios.edit(before, after, seed=3, crash_at=number, side=side, created=at_work)
-        assert outcome.problems == [], smooth.effects[number - 1]
-        assert outcome.state["nodes"] == smooth.state["nodes"], smooth.effects[number - 1]
+    smooth, crashes = scenarios.crashes(lambda crash_at: scenarios.edit(before, after, 3, crash_at, created=at_work), lambda _: [side])
+    for crashed in crashes:
+        assert crashed.outcome.problems == [], str(crashed)
+        assert crashed.outcome.state["nodes"] == smooth.state["nodes"], str(crashed)
 
 
 def test_a_new_control_plane_host_in_maintenance_holds_up_no_other():

@@ -10,7 +10,6 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use, replaced, rotating
 from sim.lives import cluster, live
 from simulator import scenarios
-from simulator.effects import SIDES
 from simulator.model import certificate_texts
 from simulator.model.file_ops import certificate_path
 from simulator.model.machine import KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI
@@ -164,11 +163,9 @@ def test_a_control_plane_host_is_replaced_while_the_former_ones_end():
 @pytest.mark.timeout(3600)
 def test_the_operators_death_at_any_effect_changes_nothing():
     spec = cluster("m1", "m2", "m3", "w1")
-    smooth = scenarios.replace_authorities(spec, seed=14)
-    assert smooth.problems == []
-    for number in range(1, len(smooth.effects) + 1, 1 if os.environ.get("SEALCLUSTER_EVERY_EFFECT") else 7):
-        outcome = scenarios.replace_authorities(spec, seed=14, crash_at=number, side=SIDES[number % 3])
-        assert outcome.problems == [], f"{SIDES[number % 3]} effect {number} ({smooth.effects[number - 1]})"
+    sides = scenarios.one_side(1 if os.environ.get("SEALCLUSTER_EVERY_EFFECT") else 7)
+    for crashed in scenarios.crashes(lambda crash_at: scenarios.replace_authorities(spec, 14, crash_at), sides)[1]:
+        assert crashed.outcome.problems == [], str(crashed)
 
 
 @pytest.mark.parametrize("seed", range(1, 7))

@@ -9,12 +9,11 @@ import pytest
 
 from sim.lives import cluster
 from simulator import scenarios
-from simulator.effects import SIDES
 from simulator.model.images import FAR
 from simulator.specs import OS_UPDATES, upgraded
 
 ALL = bool(os.environ.get("SEALCLUSTER_EVERY_EFFECT"))
-STRIDE = 1 if ALL else 9
+STRIDE = 9
 
 
 EDITS = {
@@ -27,8 +26,8 @@ EDITS = {
 }
 
 
-def sides(number):
-    return SIDES if ALL else (SIDES[number // STRIDE % 3],)
+def sides(stride):
+    return scenarios.all_sides() if ALL else scenarios.one_side(stride)
 
 
 def without_traces(state):
@@ -42,24 +41,16 @@ def without_traces(state):
 @pytest.mark.parametrize("edit", EDITS)
 def test_an_edit_survives_the_operators_death_at_any_effect(edit):
     before, after = EDITS[edit]
-    smooth = scenarios.edit(before, after, seed=11)
-    assert smooth.problems == []
+    smooth, crashes = scenarios.crashes(lambda crash_at: scenarios.edit(before, after, 11, crash_at), sides(STRIDE))
     assert len(smooth.effects) > 15
-    for number in range(1, len(smooth.effects) + 1, STRIDE):
-        for side in sides(number):
-            outcome = scenarios.edit(before, after, seed=11, crash_at=number, side=side)
-            where = f"{side} effect {number} ({smooth.effects[number - 1]})"
-            assert outcome.problems == [], where
-            assert scenarios.differences(without_traces(smooth.state), without_traces(outcome.state)) == [], where
+    for crashed in crashes:
+        assert crashed.outcome.problems == [], str(crashed)
+        assert scenarios.differences(without_traces(smooth.state), without_traces(crashed.outcome.state)) == [], str(crashed)
 
 
 @pytest.mark.thorough
 @pytest.mark.timeout(3600)
 def test_a_deletion_survives_the_operators_death_at_any_effect():
     spec = cluster("m1", "m2", "m3", "w1")
-    smooth = scenarios.delete(spec, seed=12)
-    assert smooth.problems == []
-    for number in range(1, len(smooth.effects) + 1, 1 if ALL else 3):
-        for side in sides(number):
-            outcome = scenarios.delete(spec, seed=12, crash_at=number, side=side)
-            assert outcome.problems == [], f"{side} effect {number} ({smooth.effects[number - 1]})"
+    for crashed in scenarios.crashes(lambda crash_at: scenarios.delete(spec, 12, crash_at), sides(3))[1]:
+        assert crashed.outcome.problems == [], str(crashed)

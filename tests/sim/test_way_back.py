@@ -175,14 +175,10 @@ def test_a_snapshot_that_was_restored_with_the_newer_version_can_be_restored_aga
 @pytest.mark.timeout(3600)
 def test_the_operator_may_die_at_any_effect_of_the_way_back():
     before = cluster("m1", "m2", "m3", "w1")
-    smooth = scenarios.take_back(before, upgraded(before), seed=13)
-    assert smooth.problems == []
-    for number in range(1, len(smooth.effects) + 1, STRIDE):
-        for side in sides(number):
-            outcome = scenarios.take_back(before, upgraded(before), seed=13, crash_at=number, side=side)
-            where = f"{side} effect {number} ({smooth.effects[number - 1]})"
-            assert outcome.problems == [], where
-            assert differences(without_traces(smooth.state), without_traces(outcome.state)) == [], where
+    smooth, crashes = scenarios.crashes(lambda crash_at: scenarios.take_back(before, upgraded(before), 13, crash_at), sides(STRIDE))
+    for crashed in crashes:
+        assert crashed.outcome.problems == [], str(crashed)
+        assert differences(without_traces(smooth.state), without_traces(crashed.outcome.state)) == [], str(crashed)
 
 
 def test_the_restore_is_named_for_the_command_line():

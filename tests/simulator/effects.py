@@ -37,11 +37,14 @@ from sealcluster.core.ports import (
     Workloads,
 )
 from sealcluster.core.state import StateRecord
+from simulator.forks import Ask
 
 T = TypeVar("T")
 SIDES = ("before", "during", "after")
 CRASH_DELAY = 1.0
 """Seconds between the start of an effect and a crash ``during`` it."""
+CrashAt = int | Ask
+"""The number of an effect, or a function that decides at each one."""
 
 
 class Crash(BaseException):
@@ -52,7 +55,7 @@ class Crash(BaseException):
 class Effects:
     """Effect counter of one operator. `crash_at` counts from 1; 0: never."""
 
-    crash_at: int = 0
+    crash_at: CrashAt = 0
     side: str = "before"
     count: int = 0
     names: list[str] = field(default_factory=list)
@@ -91,6 +94,8 @@ class Effects:
         await self.running.wait()
         self.count += 1
         self.names.append(name)
+        if callable(self.crash_at) and (side := self.crash_at(self.count)):
+            self.crash_at, self.side = self.count, side
         crash_here = self.count == self.crash_at
         if crash_here and self.side == "before":
             self.die()

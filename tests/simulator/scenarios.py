@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -22,8 +22,9 @@ from sealcluster.core.state import EncryptionRecord
 from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
-from simulator.effects import SIDES
+from simulator.effects import SIDES, CrashAt
 from simulator.fake_store import content_of
+from simulator.forks import Sides, with_forks
 from simulator.model import certificate_texts
 from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, PKI, Machine
 from simulator.simulation import Simulation
@@ -59,7 +60,7 @@ def ready(report: Report) -> bool:
     return report.ready
 
 
-def create(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def create(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster. The first operator dies at effect `crash_at`. At the end, a new operator must find nothing to do."""
     return _run(seed, spec, lambda sim: sim.run_until(ready, PATIENCE, crash_at, side))
 
@@ -68,7 +69,7 @@ def edit(
     before: SealClusterSpec,
     after: SealClusterSpec,
     seed: int,
-    crash_at: int = 0,
+    crash_at: CrashAt = 0,
     side: str = "before",
     *,
     created: SealClusterSpec | None = None,
@@ -90,7 +91,7 @@ def edit(
     return _run(seed, created or before, scenario, tested=1)
 
 
-def delete(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def delete(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster, then delete it (policy Reset). The operator that deletes it dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -102,7 +103,7 @@ def delete(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "bef
     return _run(seed, spec, scenario, tested=1)
 
 
-def restore(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def restore(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster, take snapshots of etcd, lose its quorum, then restore a snapshot. The operator that restores it dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -116,7 +117,7 @@ def restore(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "be
     return _run(seed, spec, scenario, tested=1)
 
 
-def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster, then replace its certificate authorities. The operator that does so dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -128,7 +129,7 @@ def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: int = 0, sid
     return _run(seed, spec, scenario, tested=1)
 
 
-def rotate_encryption_key(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def rotate_encryption_key(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster, then rotate the key that encrypts its Secrets. The operator that does so dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -151,7 +152,7 @@ def _authorities_replaced(sim: Simulation) -> bool:
     return used == {ca} and {certificate_texts.read(text)["issuer"] for text in kubelets} == {certificate_texts.identity(ca)}
 
 
-def take_back(before: SealClusterSpec, after: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def take_back(before: SealClusterSpec, after: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create and upgrade a cluster, then return to the earlier version with a restore of etcd. The operator that does so dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -167,7 +168,7 @@ def take_back(before: SealClusterSpec, after: SealClusterSpec, seed: int, crash_
     return _run(seed, before, scenario, tested=1)
 
 
-def back_up(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def back_up(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster with an S3 store, then ask for snapshots twice. The operator that stores the second backup dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -193,7 +194,7 @@ def _backed_up(sim: Simulation) -> Callable[[Report], bool]:
     return holds
 
 
-def rebuild(spec: SealClusterSpec, seed: int, crash_at: int = 0, side: str = "before") -> Outcome:
+def rebuild(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster, lose all control-plane hosts, then build it again from a snapshot. The operator that does so dies at effect `crash_at`."""
 
     async def scenario(sim: Simulation) -> None:
@@ -295,7 +296,7 @@ def differences(wanted: object, found: object, path: str = "") -> list[str]:
     return [] if wanted == found else [f"{path}: {found!r} instead of {wanted!r}"]
 
 
-Scenario = Callable[[int, str], Outcome]
+Scenario = Callable[[CrashAt, str], Outcome]
 """Runs a scenario whose operator dies at this effect (0: never), on this side of it."""
 
 
@@ -315,15 +316,30 @@ class Crashed:
         return f"{self.side} effect {self.effect} ({self.name}): {'; '.join(self.problems) or 'same end'}"
 
 
-def sweep(scenario: Scenario, every: int = 1) -> Iterator[Crashed]:
-    """Repeat a scenario with a crash before, during and after every `every`-th effect.
+def crashes(scenario: Callable[[CrashAt], Outcome], sides: Sides) -> tuple[Outcome, list[Crashed]]:
+    """Return the outcome without a crash, and the runs with a crash on these sides of each effect.
 
     Raises AssertionError if the scenario fails without a crash, because there is no end state to compare with.
     """
-    reference = scenario(0, "before")
+    reference, outcomes = with_forks(scenario, sides)
     assert not reference.problems, f"without any crash: {reference}"
-    for effect in range(1, len(reference.effects) + 1, every):
-        for side in SIDES:
-            outcome = scenario(effect, side)
-            changed = differences(reference.state, outcome.state)
-            yield Crashed(effect, side, reference.effects[effect - 1], outcome, (*outcome.problems, *changed))
+    assert outcomes, "no effect was chosen"
+    return reference, [
+        Crashed(effect, side, reference.effects[effect - 1], outcome, (*outcome.problems, *differences(reference.state, outcome.state)))
+        for (effect, side), outcome in outcomes.items()
+    ]
+
+
+def all_sides(every: int = 1) -> Sides:
+    """Crash before, during and after every `every`-th effect."""
+    return lambda effect: () if (effect - 1) % every else SIDES
+
+
+def one_side(every: int = 1) -> Sides:
+    """Crash at every `every`-th effect, on another side each time."""
+    return lambda effect: () if (effect - 1) % every else (SIDES[(effect - 1) // every % len(SIDES)],)
+
+
+def sweep(scenario: Scenario, every: int = 1) -> list[Crashed]:
+    """Repeat a scenario with a crash before, during and after every `every`-th effect."""
+    return crashes(lambda crash_at: scenario(crash_at, "before"), all_sides(every))[1]

@@ -16,7 +16,7 @@ from sealcluster.engine.polling import Pace
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.status.report import Report
 from simulator.clock import OWNER, VirtualClock
-from simulator.effects import CountedBackups, CountedHosts, CountedManagement, CountedWorkloads, Crash, Effects
+from simulator.effects import CountedBackups, CountedHosts, CountedManagement, CountedWorkloads, Crash, CrashAt, Effects
 from simulator.fake_management import FakeManagement
 from simulator.fake_store import FakeStore
 from simulator.model.certs import ModelCerts
@@ -117,7 +117,7 @@ class Simulation:
         """Operators that work, the oldest first."""
         return [o for o in self.operators if not o.effects.dead and o.task is not None and not o.task.done()]
 
-    def start(self, crash_at: int = 0, side: str = "before", clock_offset: float = 0.0) -> Operator:
+    def start(self, crash_at: CrashAt = 0, side: str = "before", clock_offset: float = 0.0) -> Operator:
         """Start a new operator with empty memory."""
         assert self.desired is not None
         number = len(self.operators) + 1
@@ -193,7 +193,7 @@ class Simulation:
                 raise AssertionError(f"not reached within {limit:.0f} virtual seconds; {describe(target.last)}")
             await asyncio.sleep(0.5)
 
-    async def run_until(self, holds: Callable[[Report], bool], limit: float, crash_at: int = 0, side: str = "before") -> Report:
+    async def run_until(self, holds: Callable[[Report], bool], limit: float, crash_at: CrashAt = 0, side: str = "before") -> Report:
         """Run an operator that dies at `crash_at`, then replace it, until a report fulfils the condition."""
         self.start(crash_at, side)
         try:

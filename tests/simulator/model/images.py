@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import tempfile
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
@@ -44,7 +45,8 @@ class ModelImages:
         """Reference and architecture of every successful pull."""
         self.held: dict[object, set[tuple[str, str]]] = {}
         """Names and references of the images whose content each user needs."""
-        self._directory: tempfile.TemporaryDirectory[str] | None = None
+        self._directory = Path(_parts_directory().name)
+        self._written: set[str] = set()
         for arch in ("amd64", "arm64"):
             self.add(rootfs(ROOTFS, arch))
             self.add(rootfs(NEWER, arch, version="v1.35.2"))
@@ -119,19 +121,22 @@ class ModelImages:
     @asynccontextmanager
     async def open_part(self, digest: str) -> AsyncIterator[Path]:
         """Path of a file with the part's content."""
-        if self._directory is None:
-            self._directory = tempfile.TemporaryDirectory(prefix="sealcluster-model-")
-        path = Path(self._directory.name) / digest
-        if not path.exists():
+        path = self._directory / digest
+        if digest not in self._written:
             content = next((b.content[digest] for b in (*self.images.values(), *self.untagged.values()) if digest in b.content), None)
             content = content or self.snapshots.get(digest)
             if content is None:
                 raise TerminalError(f"reading part {digest[:12]}: no resolved image contains it", reason="ImageCorrupt")
             path.write_bytes(content)
+            self._written.add(digest)
         yield path
 
     def close(self) -> None:
-        """Delete the temporary files."""
-        if self._directory is not None:
-            self._directory.cleanup()
-            self._directory = None
+        """Forget the files. They are deleted when the process ends."""
+        self._written.clear()
+
+
+@functools.cache
+def _parts_directory() -> tempfile.TemporaryDirectory[str]:
+    """One for the whole process, so that a forked copy of a simulation does not delete what the original still reads."""
+    return tempfile.TemporaryDirectory(prefix="sealcluster-model-")

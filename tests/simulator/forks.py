@@ -1,0 +1,77 @@
+"""Runs a scenario once, and lets a copy of the process crash at each chosen effect.
+
+All runs are the same until their crash. So a copy ends as a run from the start would, without the work before the crash.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import pickle
+import signal
+import traceback
+import warnings
+from collections.abc import Callable, Sequence
+from typing import Any, BinaryIO, TypeVar
+
+T = TypeVar("T")
+Sides = Callable[[int], Sequence[str]]
+"""Returns the sides of an effect on which to crash."""
+Ask = Callable[[int], str]
+"""Returns the side on which the operator crashes at this effect. Empty: it goes on."""
+
+
+def with_forks(scenario: Callable[[Ask], T], sides: Sides) -> tuple[T, dict[tuple[int, str], T]]:
+    """Return the result without a crash, and those of all crashes by effect and side."""
+    forks = _Forks(sides)
+    try:
+        result = scenario(forks.ask)
+    except BaseException:
+        forks.end_copy(traceback.format_exc(), None)
+        raise
+    forks.end_copy("", result)
+    results = {}
+    for (effect, side), answer in forks.answers.items():
+        failure, results[effect, side] = pickle.loads(answer) if answer else ("the copy ended without a result", None)
+        assert not failure, f"{side} effect {effect}: {failure}"
+    return result, results
+
+
+class _Forks:
+    def __init__(self, sides: Sides) -> None:
+        self.answers: dict[tuple[int, str], bytes] = {}
+        self._sides = sides
+        self._to_original: BinaryIO | None = None
+
+    def ask(self, effect: int) -> str:
+        """Returns a side in each copy. The original waits for one copy after another."""
+        loop = asyncio.get_running_loop()
+        for side in self._sides(effect):
+            read, write = os.pipe()
+            with warnings.catch_warnings():
+                # The only other threads are pytest's, and a copy never returns to pytest.
+                warnings.simplefilter("ignore", DeprecationWarning)
+                copy = os.fork()
+            if copy == 0:
+                os.close(read)
+                self._to_original = os.fdopen(write, "wb")
+                asyncio._set_running_loop(loop)  # asyncio forgets the loop in a new process
+                return side
+            os.close(write)
+            try:
+                with os.fdopen(read, "rb") as pipe:
+                    self.answers[effect, side] = pipe.read()
+            finally:
+                os.kill(copy, signal.SIGKILL)  # it still runs if the test's time is up
+                os.waitpid(copy, 0)
+        return ""
+
+    def end_copy(self, failure: str, result: Any) -> None:
+        """In a copy, hand over the result and exit."""
+        if self._to_original is None:
+            return
+        try:
+            self._to_original.write(pickle.dumps((failure, result)))
+            self._to_original.flush()
+        finally:
+            os._exit(0)
