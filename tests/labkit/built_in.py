@@ -29,8 +29,12 @@ def mirror_of(*versions: str, arm64: bool = False) -> Iterator[Mirror]:
 
 def assert_pods_connected(cluster: Cluster, nodes: Sequence[str]) -> None:
     """A pod on each node reaches those on all others, and a Service by its name. The cluster needs the image `hello`."""
-    annotations = [cluster.get("node", node)["metadata"]["annotations"] for node in nodes]
-    assert {found.get("flannel.alpha.coreos.com/backend-type") for found in annotations} == {"vxlan"}
+
+    def backends() -> set[str | None]:
+        return {cluster.get("node", node)["metadata"]["annotations"].get("flannel.alpha.coreos.com/backend-type") for node in nodes}
+
+    # A Node is Ready as soon as Flannel's pod has written the CNI configuration, which it does before flanneld starts.
+    wait_for("Flannel's VXLAN on all nodes", lambda: backends() == {"vxlan"}, 240, every=2)
     for node in nodes:
         spec = {"nodeName": node, "terminationGracePeriodSeconds": 1, "containers": [{"name": "probe", "image": HELLO}]}
         pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": f"probe-{node}"}, "spec": spec}

@@ -36,6 +36,15 @@ async def test_init(m1, kubeadm):
         assert flag in kubeadm.read_text()
 
 
+@pytest.mark.parametrize("resolved", [False, True])
+async def test_init_does_not_pass_the_path_of_systemd_resolved_on_to_other_hosts(m1, kubeadm, resolved):
+    config = m1.file("/var/lib/kubelet/config.yaml")
+    config.parent.mkdir(parents=True, exist_ok=True)
+    config.write_text("resolvConf: /run/systemd/resolve/resolv.conf\n" if resolved else "port: 10250\n")
+    await done(m1, KubeadmInit(CONFIG))
+    assert ("init phase upload-config kubelet --config " in kubeadm.read_text()) == resolved
+
+
 async def test_a_failed_init_tells_its_exit_code(m1, kubeadm):
     m1.file("/code").write_text("42")
     assert (await do(m1, KubeadmInit(CONFIG))).rc == 42

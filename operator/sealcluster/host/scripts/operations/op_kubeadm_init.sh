@@ -15,6 +15,11 @@ ignored=SystemVerification
 skip=$(skipping kubeconfig)
 watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
+# With systemd-resolved, init stores this host's resolvConf for all kubelets, and a host without that file could start no pod. On its own, the phase
+# stores only what the configuration says. Each host adds the path when it joins.
+if grep -qs '^resolvConf: /run/systemd/resolve/' "$R/var/lib/kubelet/config.yaml"; then
+	kubeadm init phase upload-config kubelet --config "$keep/kubeadm-init.yaml" || exit
+fi
 [ -z "$snapshot" ] || rm -f "$S/store/$snapshot"
 keep_manifests || fail "initializing: copying the static pod manifests failed"
 admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"

@@ -20,7 +20,7 @@ for file in /run/containerd/io.containerd.runtime.v2.task/*/*/init.pid; do
 done
 
 unmount_below /run/containerd/ /run/netns/cni- "$data/"
-rm -rf /run/containerd /run/netns/cni-*
+rm -rf /run/containerd /run/nri /run/netns/cni-*
 # The folder itself may be the mount point of a disk.
 [ ! -d "$data" ] || find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf {} +
 [ "$data" != /var/lib/containerd ] || printf '%s\n' "$data" >>"$STATE/folders"
