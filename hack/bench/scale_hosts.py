@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from sealcluster.core.facts import ClusterFacts, HostFacts
-from sealcluster.core.ports import PKI, Endpoint, FactsQuery, HostTarget, ServingRequest
+from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
+from sealcluster.core.ports import PKI, Endpoint, FactsQuery, HostTarget
 
 LIMIT = 1 << 26
 IDLE = 30.0
