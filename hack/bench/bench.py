@@ -23,6 +23,7 @@ import yaml
 
 from sealab import floor, paths, plane
 from sealab.critical_path import critical_path, lines, steps
+from sealab.gobuild import binary
 from sealab.machines import Lab, MachineSpec, take_down
 from sealab.registry import Registry, serve
 from sealab.versions import KUBERNETES, PREVIOUS
@@ -73,7 +74,16 @@ class Setup:
         started = time.monotonic()
         self.management.kubectl("apply", "-f", "-", input=json.dumps(document))
         # One process that watches: asking again and again would cost more than the operator does.
-        self.management.kubectl("wait", "--for=condition=Ready", "sealcluster/ha", f"--timeout={LIMIT:.0f}s", timeout=LIMIT + 10)
+        ready = ("wait", "--for=condition=Ready", "sealcluster/ha", f"--timeout={LIMIT:.0f}s")
+        with subprocess.Popen(
+            [binary("kubectl"), "--kubeconfig", self.management.kubeconfig, *ready], stdout=subprocess.DEVNULL
+        ) as waiting:
+            while waiting.poll() is None and self.process.poll() is None:
+                time.sleep(0.02)
+            waiting.kill()
+        if self.process.poll() is not None or waiting.returncode != 0:
+            what = "the cluster is not Ready" if self.process.poll() is None else f"the operator has ended with {self.process.returncode}"
+            raise SystemExit(f"{what}; its log ends with:\n{(self.home / 'operator.log').read_text(errors='replace')[-4000:]}")
         return time.monotonic() - started
 
 

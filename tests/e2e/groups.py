@@ -13,6 +13,7 @@ GROUPS = {
     "keys": "encryption_key replaced_authorities",
     "installation": "helm release release_upgrade live_page",
     "gitops": "argocd argocd_offline argocd_pack",
+    "unnoticed": "unnoticed_upgrade",
     "upgrades": "upgrade lab_images_upgrade",
     "old-versions": "old_versions",
     "renewal": "certificate_renewal",

@@ -51,9 +51,7 @@ def test_a_host_that_joins_after_a_restore_from_before_an_upgrade_gets_the_new_v
     here.apply(here.document(["m1"], images=old), timeout=1200)
     here.apply(here.document(["m1"], images=new), timeout=1200)
     cluster = Cluster(here.kubeconfig())
-    # On a busy computer, the new kubelet may restart etcd only now.
-    lost = ("create", "configmap", "lost")
-    wait_for("a write", lambda: cluster.kubectl(*lost, check=False) or cluster.kubectl("get", *lost[1:], check=False), 300)
+    cluster.kubectl("create", "configmap", "lost")
     upgraded = kept_by_kubeadm(cluster)
     assert upgraded[:2] == (KUBERNETES, KUBERNETES)
 

@@ -47,7 +47,7 @@ def test_crictl_works_with_the_images_runtime(hand: ByHand) -> None:
     assert found["labels"]["io.kubernetes.container.name"] == "etcd"
     same = machine.exec("crictl ps -q --label io.kubernetes.container.name=etcd").stdout.decode().strip()
     assert same == found["id"]
-    assert b"etcdctl version: 3.6.5" in machine.exec(f"crictl exec {same} etcdctl version").stdout
+    assert b"etcdctl version: 3.6.14" in machine.exec(f"crictl exec {same} etcdctl version").stdout
     assert machine.exec(f"crictl exec -s {same} etcdctl no-such-command", check=False).returncode != 0
     last = machine.exec(f"crictl logs --tail 3 {same} 2>&1").stdout.splitlines()
     assert len(last) == 3

@@ -266,6 +266,9 @@ class _CountedWorkload:
     async def facts(self) -> ClusterFacts:
         return await self._effects.read(self._inner.facts)
 
+    async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
+        await self._effects.change("workload: kubeadm's configuration", lambda: self._inner.change_kubeadm_configuration(change))
+
     async def ensure_token(self, token: str, ttl: float) -> None:
         await self._effects.change("workload: token", lambda: self._inner.ensure_token(token, ttl))
 

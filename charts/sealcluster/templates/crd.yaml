@@ -1430,7 +1430,7 @@ spec:
                     format: int64
                     minimum: 0
                     type: integer
-                    description: Estimate from the hosts that were updated before. Absent if there are none yet.
+                    description: Estimate from the steps that are finished. Absent if there are none yet.
                 required:
                 - digest
                 - total

@@ -25,8 +25,11 @@ COMPRESSION = "zstd"
 CONTROL_PLANE = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
 CNI_PLUGINS = ("bridge", "loopback", "host-local", "portmap")
 
-_ETCD = {37: "v3.7.0", 34: "v3.6.5", 0: "v3.5.21"}
+_ETCD = {37: "v3.7.0", 34: "v3.6.14", 0: "v3.5.21"}
 """First minor version of Kubernetes whose kubeadm asks for a series of etcd -> the lab's build of that series."""
+
+_LATE_ETCD = {34: {"3.5.27-0": "v3.5.33"}, 37: {"3.6.11-0": "v3.6.14"}}
+"""Minor version of Kubernetes that begins a series of etcd -> tag of a late patch of the series before -> the lab's build."""
 
 _ENV = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 _PAUSE = SOURCE / "images" / "pause" / "pause.c"
@@ -72,12 +75,24 @@ def inputs(version: str | None = None) -> list[str]:
     found = [str(sorted(packages.items())), _PAUSE.read_text(), origin("coredns"), origin("flannel")]
     if version is not None:
         found += [origin("kubelet", version), origin("etcd", etcd_version(version))]
+        found += [origin("etcd", build) for build in late_etcd(version).values()]
     return found
 
 
 def etcd_version(version: str) -> str:
     """Returns the version of etcd for this version of Kubernetes."""
     return next(etcd for first, etcd in _ETCD.items() if minor(version) >= first)
+
+
+def late_etcd(version: str) -> dict[str, str]:
+    """Returns the tag and the build of the etcd that members need before they take the one of this version of Kubernetes."""
+    return _LATE_ETCD.get(minor(version), {})
+
+
+def etcd(packer: Packer, build: str) -> Image:
+    """Returns etcd with its two tools."""
+    built = binaries(["etcd", "etcdctl", "etcdutl"], build, packer.arch)
+    return packer.pack(Settings(env=_ENV), [Entry(f"usr/local/bin/{name}", source=path, mode=0o755) for name, path in built.items()])
 
 
 def kubeadm_images(version: str) -> dict[str, str]:
@@ -98,9 +113,7 @@ def for_kubeadm(packer: Packer, repository: str, version: str) -> Image:
         program = packer.program("usr/local/bin/kube-proxy", version)
         return packer.pack(Settings(env=_ENV), *base, _packet_filters(packer.arch), [program])
     if repository == "etcd":
-        built = binaries(["etcd", "etcdctl", "etcdutl"], etcd_version(version), packer.arch)
-        entries = [Entry(f"usr/local/bin/{name}", source=path, mode=0o755) for name, path in built.items()]
-        return packer.pack(Settings(env=_ENV), entries)
+        return etcd(packer, etcd_version(version))
     if repository == "coredns/coredns":
         return packer.pack(Settings(entrypoint=("/coredns",)), [packer.program("coredns")])
     if repository == "pause":

@@ -13,6 +13,9 @@ COMPILED = (KUBERNETES, "v1.33.13", *NEWER)
 PREVIOUS = "v1.33.4" if conda.available() else "v1.33.13"
 """The minor version before the default, in the patch release that this computer gets at the lowest cost."""
 
+OLDER = ("v1.30.3", "v1.31.4", "v1.32.3") if conda.available() else ()
+"""The three minor versions before that one. They would take too long to compile."""
+
 
 def minor(version: str) -> int:
     """Returns Kubernetes' minor version as a number: 37 for v1.37.3."""

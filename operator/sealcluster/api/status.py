@@ -257,7 +257,7 @@ class RolloutStatus(StatusModel):
     """Number of hosts that take part. New hosts and those in maintenance do not."""
 
     minutes_left: Count | None = None
-    """Estimate from the hosts that were updated before. Absent if there are none yet."""
+    """Estimate from the steps that are finished. Absent if there are none yet."""
 
 
 class Failure(StatusModel):

@@ -89,6 +89,8 @@ class EtcdFacts:
     member_id: str
     healthy: bool
     members: tuple[EtcdMember, ...] = ()
+    version: tuple[int, ...] = ()
+    """Of the program that runs; empty: unknown."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,6 +2,9 @@
 
 DATA_ROOT = "/var/lib/sealos"
 
+KUBEADM_ON_THE_WAY = "/var/lib/sealcluster/kubeadm"
+"""Directory with `bin/` of a version that a control plane takes on the way to another one."""
+
 ADDRESS_UNIT = "sealcluster-address"
 """Service on control-plane hosts that holds the control plane's address."""
 ADDRESS_FILES = ("/var/lib/sealcluster/address.sh", f"/etc/systemd/system/{ADDRESS_UNIT}.service")

@@ -147,6 +147,8 @@ class PhasePlan:
     done: int = 0
     total: int = 0
     """Progress for people: hosts (or images) that are finished, of all."""
+    steps: tuple[int, int] | None = None
+    """Finished steps and all steps, if hosts have several."""
     seconds_left: float = 0.0
     """How long the phase will probably take; 0: unknown."""
 

@@ -233,6 +233,11 @@ class StateRecord(Record):
     hardened: bool = False
     """True if the cluster was initialised with the hardened defaults (`render.kubeadm.hardening`). Recorded with each attempt of `kubeadm init`.
     Clusters of earlier releases never get them."""
+    balanced: bool = False
+    """True if every kubelet and kube-proxy has left the control-plane host through which its host joined. Recorded like `hardened`. In clusters of
+    earlier releases, they do that at the start of the next update."""
+    upgrade_start: str = ""
+    """Kubernetes version from which the upgrade over several minor versions began; empty at all other times."""
     pki_created: bool = False
     first_keys: Mapping[str, FirstKey] = field(default_factory=dict)
     """By host name, for hosts in the spec that are not in the inventory yet. The inventory then keeps the key."""

@@ -22,6 +22,9 @@ ROOTFS, FILES, INIT_SCRIPT, UPDATE, SETTINGS = "rootfs-parts", "rootfs", "init",
 KUBEADM_UPGRADE, RETURNED = "kubeadm-upgrade", "etcd-restore-return"
 """Journal steps of a control plane that was upgraded, and of one that a restore of etcd took back to the version before."""
 
+ETCD_PATCH = "etcd-patch"
+"""Journal step of a member of etcd that took a later patch before an upgrade."""
+
 API_SERVER_MANIFEST, ETCD_MANIFEST = "kube-apiserver.yaml", "etcd.yaml"
 """File names of static pods."""
 

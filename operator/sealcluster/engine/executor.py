@@ -127,6 +127,8 @@ class Executor:
 
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(one(d)) for d in dict.fromkeys(digests)]
+        if progress is not None and tasks:
+            progress("")  # the action goes on, and people would read the finished upload as its step
         return sum(t.result() for t in tasks)
 
     async def missing(self, host: str, digests: Sequence[str], tree: str = "") -> frozenset[str]:

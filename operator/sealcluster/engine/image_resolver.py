@@ -159,4 +159,6 @@ def _on_the_way(state: StateRecord) -> tuple[tuple[str, str], ...]:
 def _recorded(state: StateRecord, arch: str, infos: Sequence[ImageInfo], path: Sequence[ImageInfo]) -> StateRecord:
     images = {info.name: recorded(state.images.get(info.name), info, arch) for info in infos}
     steps = {minor(info.version): recorded(state.upgrade_path.get(minor(info.version)), info, arch) for info in path}
-    return replace(state, images={**state.images, **images}, upgrade_path=steps)
+    same = all(info.name in state.images and state.images[info.name].ref == info.ref for info in infos if info.type == "rootfs")
+    start = state.upgrade_start if same else state.version if steps else ""
+    return replace(state, images={**state.images, **images}, upgrade_path=steps, upgrade_start=start)

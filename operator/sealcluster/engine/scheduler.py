@@ -198,7 +198,10 @@ class Scheduler:
         observer = self._observer
 
         def progress(text: str) -> None:
-            self.progress[action.queue] = text
+            if text:
+                self.progress[action.queue] = text
+            else:
+                self.progress.pop(action.queue, None)
 
         def remember_differences(host: str, lines: Sequence[str]) -> None:
             if lines:

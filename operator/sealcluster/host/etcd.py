@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 from sealcluster.core.facts import EtcdFacts, EtcdMember
+from sealcluster.core.images import version_numbers
 
 
 def parse_etcd(status: str, members: str) -> EtcdFacts | None:
@@ -39,6 +40,7 @@ def _read(status: dict[str, Any], members: Any) -> EtcdFacts | None:
         member_id=format(int(header.get("member_id", 0)), "x"),
         healthy=bool(found) and not status.get("errors"),
         members=found,
+        version=version_numbers(str(status.get("version", ""))[:32]),
     )
 
 

@@ -80,6 +80,18 @@ class KubeWorkload:
         version = re.search(r"^kubernetesVersion: *[\"']?(v[\w.+-]+)", document, re.MULTILINE)
         return version[1] if version else ""
 
+    async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
+        """Change the ClusterConfiguration in the ConfigMap kubeadm-config, if the cluster has one."""
+
+        async def write(client: KubeClient) -> None:
+            found = await client.find(CONFIGMAPS, "kubeadm-config", "kube-system")
+            stored = ((found or {}).get("data") or {}).get("ClusterConfiguration", "")
+            if found is not None and (changed := change(stored)) != stored:
+                patch = {"metadata": {"resourceVersion": found["metadata"]["resourceVersion"]}, "data": {"ClusterConfiguration": changed}}
+                await client.patch(CONFIGMAPS, "kubeadm-config", patch, "kube-system")
+
+        await self._call(write)
+
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Make the bootstrap token valid for at least `ttl` seconds. A new or renewed token is valid for twice as long."""
         now = self._clock.now()

@@ -12,9 +12,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
-from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PutFiles
+from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import CLAIMED, ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
@@ -35,6 +36,8 @@ from sealcluster.rules.distribute_rootfs import (
 )
 from sealcluster.rules.environment import REGISTRY_USER
 from sealcluster.rules.firewall import after_opening
+from sealcluster.rules.kubernetes_versions import kubeadm_parts, next_intermediate
+from sealcluster.rules.rollout_turns import next_in_line
 from sealcluster.rules.rootfs_files import rootfs_files
 
 SEND = ActionType("send", "send the root file system", Stops.NOTHING)
@@ -42,6 +45,8 @@ FETCH = ActionType("fetch", "download the root file system", Stops.NOTHING)
 OFFER = ActionType("offer", "offer the root file system to other hosts", Stops.NOTHING)
 EXCHANGE = ActionType("exchange", "download the root file system from other hosts", Stops.NOTHING)
 INSTALL = ActionType("install", "install the root file system", Stops.NOTHING)
+PREPARE = ActionType("prepare", "download and unpack its next update", Stops.NOTHING)
+PREPARE_JOB = "prepare-update"
 
 EXCHANGE_PORT = 5002
 """Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""
@@ -67,6 +72,10 @@ class DistributeRootfs(Phase):
         for host in unfinished:
             place = places.get(host.name)
             actions.append(self._exchange(view, host, sources(ring, place)) if place else self._action(view, host))
+        for host in next_in_line(view)[: MANY - 1]:  # more hosts are quicker if they exchange the parts in their turn
+            other_parts = not host.done(PARTS_JOB, parts_digest(view, host))
+            if other_parts and not _ended(host, PREPARE_JOB, _preparation(view, host).digest, "done", "failed"):
+                actions.append(Action(self.name, PREPARE, host.name, "it is updated next", job=PREPARE_JOB, housekeeping=True))
         return PhasePlan(after_opening(view, actions), done=len(claimed) - len(unfinished), total=len(view.desired))
 
     def _action(self, view: ClusterView, host: HostView) -> Action:
@@ -107,6 +116,9 @@ class DistributeRootfs(Phase):
         if action.type is INSTALL:
             await self._install(context, view, host)
             return
+        if action.type is PREPARE:
+            await self._prepare(context, view, host)
+            return
         if action.type is OFFER:
             offer = replace(_offer_of(view, host), tree=paths.registry_tree(view.name))
             job = Job(OFFER_JOB, parts_digest(view, host), offer, timeout=600)
@@ -126,6 +138,17 @@ class DistributeRootfs(Phase):
         else:
             await context.executor.run(host.name, _fetch_job(view, host, needed), reason="RegistryFailed")
 
+    async def _prepare(self, context: Context, view: ClusterView, host: HostView) -> None:
+        job, registry = _preparation(view, host), view.registry
+        assert isinstance(job.op, PrepareUpdate)
+        missing = tuple(sorted(await context.executor.missing(host.name, job.op.parts)))
+        offered = registry is not None and registry.done("registry-parts", parts_digest(view, host)) and registry_serves(view, registry)
+        if missing and registry and offered and next_intermediate(view, host) is None and self._can_download(view, host, registry):
+            await context.executor.run(host.name, _fetch_job(view, host, missing), reason=Reason.REGISTRY_FAILED)
+        else:
+            await context.executor.send(host.name, missing)
+        await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
+
     async def _install(self, context: Context, view: ClusterView, host: HostView) -> None:
         root = paths.rootfs(view.name)
         if not host.done(PARTS_JOB, parts_digest(view, host)):
@@ -135,6 +158,17 @@ class DistributeRootfs(Phase):
         files = tuple(File(f"{root}/{f.path}", f.content, f.mode) for f in rootfs_files(view, host))
         job = Job(FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
         await context.executor.run(host.name, job, reason="DistributionFailed")
+
+
+def _preparation(view: ClusterView, host: HostView) -> Job:
+    """The job that unpacks what the host's next step needs: kubeadm of a version on the way, or the root file system."""
+    role = "control-plane" if host.is_control_plane else "worker"
+    if (image := next_intermediate(view, host)) is not None:
+        op = PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, role)
+    else:
+        parts = tuple(part.digest for image in view.updates.revision(host).images for part in image.parts)
+        op = PrepareUpdate(f"{paths.rootfs(view.name)}.new", parts, view.version, role)
+    return Job(PREPARE_JOB, digest(*op.parts), op, timeout=1200)
 
 
 def _fetch_job(view: ClusterView, host: HostView, parts: tuple[str, ...]) -> Job:

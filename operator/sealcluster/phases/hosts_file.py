@@ -1,7 +1,7 @@
 """Keep our block of /etc/hosts right on every host, for as long as the cluster exists. A reboot may rewrite the file.
 
-While a worker joins, the control plane's name points to a healthy control-plane host. Once the worker's own load balancer was seen to
-answer, the name points to that.
+Before a host has joined, the control plane's name points to a healthy control-plane host. Then it points to the host's own load balancer
+or API server. The join itself makes that change where it can, so that kubelet and kube-proxy need no restart.
 """
 
 from __future__ import annotations
@@ -40,5 +40,5 @@ class HostsFile(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the block."""
         entries = hosts_entries(view, view.hosts[action.host])
-        job = Job(HOSTS_JOB, digest(hosts_block(entries)), WriteHosts(entries), timeout=60)
+        job = Job(HOSTS_JOB, digest(hosts_block(entries)), WriteHosts(entries, str(view.spec.endpoint.domain)), timeout=60)
         await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED)

@@ -128,6 +128,7 @@ class InitControlPlane(Phase):
                     made_from=made,
                     accepted=accepted,
                     hardened=bool(view.pki and view.pki.encryption),  # the authorities of an earlier release came without
+                    balanced=True,
                 )
 
             view = replace(view, state=await context.executor.update_state(count))
@@ -145,6 +146,7 @@ class InitControlPlane(Phase):
             hardened=view.state.hardened,
             snapshot=snapshot,
             member=(host.name, f"https://{host.node_ip}:2380"),
+            version=view.version,
         )
         await context.executor.run(host.name, Job(INIT_JOB, this, op, timeout=900), reason="KubeadmInitFailed")
 

@@ -131,8 +131,7 @@ class JoinControlPlane(Phase):
             return JOIN, API_SERVER
         if closed_ports(view, host):
             return JOIN, CLOSED_PORTS
-        unready = [h.name for h in view.serving_control_plane if h.name not in view.cluster.ready_control_plane and not view.failing(h)]
-        return JOIN, f"the API server on {unready[0]}" if unready else reason_not_to_add(etcd_state(view))
+        return JOIN, reason_not_to_add(etcd_state(view))
 
     @staticmethod
     def _clean_up(view: ClusterView, host: HostView) -> tuple[ActionType, str]:

@@ -61,6 +61,8 @@ class PullContainerImages(Phase):
             await context.executor.run(host.name, job, reason=Reason.CONTAINER_IMAGE_PULL_FAILED)
             return
         op = pull_op(view, host)
+        if not view.initialized and view.init_host is not None and view.init_host.name == host.name:
+            op = replace(op, role="first")  # it pulls the add-ons while it waits for its control plane
         if host.facts is not None and EXCHANGE_JOB in host.facts.journal and not view.joined(host):
             images = filter(view.is_pod_network, view.images_for(host))
             network = (f"{registry}/{name}:{tag}" for image in images for name, tag in image.registry.tags())

@@ -13,6 +13,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
+from sealcluster.api.conditions import Reason
+from sealcluster.core.digest import digest
+from sealcluster.core.ops import Job, LeaveControlPlane
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
@@ -258,6 +261,9 @@ class RemoveHosts(Phase):
         elif action.type is REMOVE_MEMBER:
             if ours(view, host):
                 await ensure_no_etcd_job(context, host)
+                if host.name in view.cluster.ready_control_plane:  # without its etcd, the API server would hang
+                    leave = Job("leave", digest(view.state.cluster_id, host.name), LeaveControlPlane(), timeout=180)
+                    await executor.run(host.name, leave, reason=Reason.HOST_CHANGE_FAILED)
             await remove_member(context, view, host, on=action.host)
         elif action.type is CLEAN:
             await clean(context, view, host)

@@ -11,19 +11,18 @@ of etcd, which a person has to ask for.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from statistics import fmean
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
+from sealcluster.core.digest import digest
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import Guest, Job, KubeadmConfigure, PutFiles
+from sealcluster.core.ops import Guest, Job, KubeadmConfigure, PatchEtcd, PutFiles, ReconnectClients
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import MAINTENANCE, StateRecord
-from sealcluster.core.updates import FILES, SETTINGS, UPDATE
+from sealcluster.core.updates import ETCD_PATCH, FILES, SETTINGS, UPDATE
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
@@ -31,9 +30,11 @@ from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.bootstrap import INIT, INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
-from sealcluster.rules.disruption import cordoned, max_unavailable, pods_restart, third_member
+from sealcluster.rules.disruption import cordoned, third_member
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, MANIFESTS, edited_manifests
+from sealcluster.rules.etcd_versions import missing_patches, needed_patch
+from sealcluster.rules.hosts_file import api_address
 from sealcluster.rules.init_control_plane import rootfs_digests
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs, patches
 from sealcluster.rules.kubernetes_versions import (
@@ -46,10 +47,11 @@ from sealcluster.rules.kubernetes_versions import (
     upgrade_interrupted,
     versions_ahead,
 )
-from sealcluster.rules.names import API_SERVER, CONTROL_PLANE_TAINTS
+from sealcluster.rules.names import API_SERVER, CONTROL_PLANE_TAINTS, running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
+from sealcluster.rules.rollout_estimate import estimate
 from sealcluster.rules.rollout_gate import missing_restore
 from sealcluster.rules.rollout_progress import (
     begins_with_drain,
@@ -60,12 +62,14 @@ from sealcluster.rules.rollout_progress import (
     update_begun,
     waits_for_update,
 )
-from sealcluster.rules.rollout_turns import Turns, reason_not_to_update, update_order
+from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, update_order
 from sealcluster.rules.what_ran import must_return
 
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD)
 UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD)
+PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD)
+RECONNECT = ActionType("reconnect", "detach kubelet and kube-proxy from a single API server", Stops.NOTHING)
 CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD)
 RUN = ActionType("run", "run the {subject} script", Stops.ETCD)
 TASK = ActionType("task", "run the operating system's task", Stops.ETCD)
@@ -77,6 +81,14 @@ BEGUN = "its update has begun"
 RESTART_JOB = "restart-kube-proxy"
 KUBE_PROXY = ("spec.kubeadm.kubeProxy", "spec.network.proxyMode")
 """Settings that only kube-proxy reads."""
+_FAILURES = {
+    RECONNECT_JOB: Reason.HOST_CHANGE_FAILED,
+    ETCD_PATCH: Reason.KUBEADM_UPGRADE_FAILED,
+    SETTINGS: Reason.SETTINGS_FAILED,
+    TASK_JOB: Reason.TASK_FAILED,
+    REBOOT_JOB: Reason.REBOOT_FAILED,
+}
+"""By journal step. All others are scripts of the images."""
 
 
 class Rollout(Phase):
@@ -88,7 +100,7 @@ class Rollout(Phase):
     host_state = HostState.UPDATING
     stall_reason = Reason.NODES_NOT_READY
     changes_nodes = True
-    exclusive_jobs = frozenset({UPGRADE_JOB, SETTINGS, TASK_JOB, REBOOT_JOB})
+    exclusive_jobs = frozenset({ETCD_PATCH, UPGRADE_JOB, SETTINGS, TASK_JOB, REBOOT_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """The next step of each host whose update has begun, then the hosts that wait for theirs."""
@@ -100,7 +112,7 @@ class Rollout(Phase):
         silent = _silent_in_update(view)
         actions = [action for host in begun if (action := self._next(view, host)) is not None]
         actions += [Action(self.name, UNCORDON, name, BEGUN, "it to answer", watch=(name,)) for name in silent]
-        problems = [problem for check in (self._unfit_hosts, self._no_way_back) for problem in check(view, waiting)]
+        problems = [problem for check in (self._unfit_hosts, self._no_way_back, self._no_etcd_patch) for problem in check(view, waiting)]
         if not problems:
             turns = Turns(view, waiting, begun, self.name)
             waiting = turns.waiting
@@ -111,12 +123,15 @@ class Rollout(Phase):
                 problems += self._awaited_restore(view, waiting)
         if _recorded(view, view.state) != view.state:
             actions.append(Action(self.name, RECORD, why="the hosts run other images or settings than on record"))
+        rest = estimate(view, joined, [*begun, *waiting])
+        going = begun or any(not action.waiting_for for action in actions) or bool(rest.steps and rest.steps[0] and not problems)
         return PhasePlan(
             tuple(actions),
             tuple(problems),
             done=len(joined) - len(waiting) - len(begun),
             total=len(joined) + len(silent),
-            seconds_left=_seconds_left(view, joined, [*begun, *waiting]) if begun else 0.0,
+            steps=rest.steps,
+            seconds_left=rest.seconds_left if going else 0.0,
         )
 
     # --- hosts that wait ---------------------------------------------------------------------------------------
@@ -125,9 +140,14 @@ class Rollout(Phase):
         for host in turns.drained_too_early:
             waiting_for = "" if view.cluster.reachable else API_SERVER
             yield Action(self.name, UNCORDON, host.name, "its update begins later", waiting_for)
+        for host in turns.to_reconnect:
+            yield Action(self.name, RECONNECT, host.name, "control-plane hosts are about to restart", job=RECONNECT_JOB)
         for host, waiting_for in turns.choose():
             why = _why(view, host)
-            if (image := next_intermediate(view, host)) is not None:
+            if tag := needed_patch(view, host):
+                why = "etcd leaves its minor version only from a late patch"
+                yield Action(self.name, PATCH_ETCD, host.name, why, waiting_for, subject=tag, job=ETCD_PATCH)
+            elif (image := next_intermediate(view, host)) is not None:
                 kind = UPGRADE_CONTROL_PLANE
                 yield Action(self.name, kind, host.name, why, waiting_for, subject=image.version, job=UPGRADE_JOB)
             elif needs_drain(view, host):
@@ -142,7 +162,11 @@ class Rollout(Phase):
     def _obstacles(self, view: ClusterView, host: HostView) -> Iterator[Problem]:
         """What a person has to decide or repair before any host is touched."""
         assert host.facts is not None
-        if (needs_settings(view, host) or needs_kubeadm(view, host)) and not upgrade_interrupted(host):
+        if (
+            (needs_settings(view, host) or needs_kubeadm(view, host))
+            and not upgrade_interrupted(host)
+            and not running_job(host, ETCD_PATCH)
+        ):
             for name in edited_manifests(view, host):
                 text = f"{host.name}: kubeadm would overwrite the static pod {name}, which was edited"
                 remedy = f"set what you need in spec.kubeadm.cluster, then run on {host.name}: cp -p {COPIES}/{name} {MANIFESTS}/"
@@ -169,6 +193,9 @@ class Rollout(Phase):
             text = f"{name} already runs {running}, and its control plane cannot go back to {view.version}: {why_not}"
             remedy = f"set spec.images to an image of {running} or newer"
             yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, name, self.name, remedy, cluster=True)
+
+    def _no_etcd_patch(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
+        return missing_patches(view, self.name) if waiting else iter(())
 
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         """Once all kubelets have returned to an earlier version, a person has to ask for the rest."""
@@ -232,21 +259,13 @@ class Rollout(Phase):
             await upgrade(context, view, host)
         elif action.type is UPGRADE_CONTROL_PLANE:
             await upgrade(context, view, host, next(i for i in stages(view, host) if i.version == action.subject))
-        elif action.type is CONFIGURE:
-            config = render_init(cluster_inputs(view), node_inputs(view, host)).encode() if host.is_control_plane else b""
-            configure = KubeadmConfigure(paths.rootfs(view.name), host.name, config, view.state.hardened, patches(view, host))
-            await executor.run(host.name, Job(SETTINGS, view.updates.settings, configure, timeout=900), reason=Reason.SETTINGS_FAILED)
-        elif action.type is RUN:
-            await executor.run(host.name, script_job(view, host, action.subject, joined=True), reason=Reason.SCRIPT_FAILED)
-        elif action.type in (TASK, REBOOT):
-            if (job := next_job(view, host)) is not None:
-                reason = Reason.TASK_FAILED if job.step == TASK_JOB else Reason.REBOOT_FAILED
-                await executor.run(host.name, job, reason=reason)
         elif action.type is UNCORDON:
             if host.entry is not None and host.entry.drained:
                 await executor.update_state(lambda state: state.with_drained(host.name, ""))
             if cordoned(view, host):
                 await executor.workload.set_unschedulable(host.name, value=False)
+        elif (job := _job(view, host, action)) is not None:
+            await executor.run(host.name, job, reason=_FAILURES.get(job.step, Reason.SCRIPT_FAILED))
 
     @staticmethod
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
@@ -278,6 +297,19 @@ class Rollout(Phase):
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
 
 
+def _job(view: ClusterView, host: HostView, action: Action) -> Job | None:
+    """The job of an action that is nothing but one."""
+    if action.type is RECONNECT:
+        return Job(RECONNECT_JOB, digest(view.state.cluster_id), ReconnectClients(api_address(view, host)), timeout=120)
+    if action.type is PATCH_ETCD:
+        return Job(ETCD_PATCH, digest(action.subject), PatchEtcd(action.subject, host.name), timeout=900)
+    if action.type is CONFIGURE:
+        config = render_init(cluster_inputs(view), node_inputs(view, host)).encode() if host.is_control_plane else b""
+        configure = KubeadmConfigure(paths.rootfs(view.name), host.name, config, view.state.hardened, patches(view, host))
+        return Job(SETTINGS, view.updates.settings, configure, timeout=900)
+    return script_job(view, host, action.subject, joined=True) if action.type is RUN else next_job(view, host)
+
+
 def _silent_in_update(view: ClusterView) -> list[str]:
     """Hosts that were drained for their update and do not answer, for example because they reboot."""
     drained = (h for h in view.desired if h.entry is not None and h.entry.drained_for_update)
@@ -293,23 +325,6 @@ def _why(view: ClusterView, host: HostView) -> str:
     return versions_ahead(view, host) or "it runs other images than the spec's"
 
 
-def _seconds_left(view: ClusterView, joined: Sequence[HostView], left: Sequence[HostView]) -> float:
-    """Estimate from the hosts of the same role that have been updated, or from others, without their drains. 0: none has, or control planes still take
-    versions in between."""
-    if any(next_intermediate(view, host) is not None for host in left):
-        return 0.0
-    took: dict[bool, list[float]] = {True: [], False: []}
-    for host in joined:
-        journal = host.facts.journal if host.facts is not None else {}
-        if UPDATE in journal and host.done(INIT) and journal[INIT].time > journal[UPDATE].time:
-            took[host.is_control_plane].append(journal[INIT].time - journal[UPDATE].time)
-    if not any(took.values()):
-        return 0.0
-    control_plane = sum(host.is_control_plane for host in left)
-    turns = math.ceil((len(left) - control_plane) / max_unavailable(view))
-    return control_plane * fmean(took[True] or took[False]) + turns * fmean(took[False] or took[True])
-
-
 def _missing_patches(view: ClusterView, host: HostView) -> str:
     """The directory of kubeadm's patches, if the host lacks it and the update's own files cannot bring it."""
     missing = host.facts.directories_missing if host.facts is not None else ()
@@ -321,8 +336,6 @@ def _missing_patches(view: ClusterView, host: HostView) -> str:
 def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
     """What is missing until an updated host can take pods again."""
     node = view.node(host)
-    if host.is_control_plane and pods_restart(view, host):
-        return "its static pods to restart"
     if host.is_control_plane and host.name not in view.cluster.ready_control_plane:
         return "its API server to answer"
     if node is None or not node.ready:
@@ -359,10 +372,12 @@ def _recorded(view: ClusterView, state: StateRecord) -> StateRecord:
         state = replace(state, rootfs={**state.rootfs, **known}, version=view.version)
     if unknown:
         return state
-    if state.upgrade_path and not any(waits_for_update(view, h) or update_begun(view, h) for h in view.desired if view.joined(h)):
+    if (state.upgrade_path or state.upgrade_start) and not any(
+        waits_for_update(view, h) or update_begun(view, h) for h in view.desired if view.joined(h)
+    ):
         passed = version_numbers(view.version)[:2]
         ahead = {number: image for number, image in state.upgrade_path.items() if version_numbers(f"{number}.0")[:2] > passed}
-        state = replace(state, upgrade_path=ahead)
+        state = replace(state, upgrade_path=ahead, upgrade_start=state.upgrade_start if view.destination else "")
     if not view.updates.unconfigured:
         known = {path: value for path, value in view.updates.spec_settings.items() if path in state.made_from}
         state = replace(state, made_from={**state.made_from, **known})

@@ -14,19 +14,15 @@ from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
-from sealcluster.core.updates import INIT_SCRIPT, KUBEADM_UPGRADE, SETTINGS
+from sealcluster.core.updates import ETCD_PATCH, INIT_SCRIPT, KUBEADM_UPGRADE, SETTINGS
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_JOB, TRUST_JOB, distrustful
 from sealcluster.rules.names import JOIN_JOB, running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
-POD_RESTART = 10.0
-"""Seconds within which a new kubelet begins to restart the static pods. One of another version always does, because it
-computes other hashes of them."""
-
 _STOPPING_JOBS = (
-    *(KUBEADM_UPGRADE, SETTINGS, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
+    *(ETCD_PATCH, KUBEADM_UPGRADE, SETTINGS, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
     *(RESTART_JOB, API_SERVER_JOB, TRUST_JOB),
 )
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
@@ -237,13 +233,7 @@ def is_stopping(view: ClusterView, host: HostView) -> bool:
         return True
     if host.leaving or host.entry is None or not host.entry.drained_for_update:
         return False
-    return host.booting or rebooting(view, host) or pods_restart(view, host)
-
-
-def pods_restart(view: ClusterView, host: HostView) -> bool:
-    """True shortly after the images' init script has installed a kubelet, which restarts the static pods."""
-    installed = host.facts.journal.get(INIT_SCRIPT) if host.facts is not None else None
-    return installed is not None and 0 <= view.clock_of(host) - installed.time < POD_RESTART
+    return host.booting or rebooting(view, host)
 
 
 def _serves(view: ClusterView, host: HostView) -> bool:

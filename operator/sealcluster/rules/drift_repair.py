@@ -9,6 +9,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.ops import File
 from sealcluster.core.updates import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.view import ClusterView, HostView
+from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import outdated_encryption
 from sealcluster.rules.etcd_restore import must_resume
@@ -68,7 +69,7 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
 
 def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Units that must run on a joined host and do not. Units that the image does not have are ignored."""
-    if host.facts is None or not view.joined(host):
+    if host.facts is None or not view.joined(host) or is_stopping(view, host):
         return ()
     serves = any(h.name == host.name for h in view.registry_hosts)
     return tuple(u for u in UNITS if host.facts.units.get(u) in STOPPED and (u != "registry" or serves))

@@ -56,6 +56,11 @@ def stages(view: ClusterView, host: HostView) -> tuple[ImageInfo, ...]:
     return (*view.intermediate_for(host), *last) if host.is_control_plane else ()
 
 
+def kubeadm_parts(image: ImageInfo) -> tuple[str, ...]:
+    """Digests of the parts of a rootfs image that have kubeadm."""
+    return tuple(part.digest for part in image.parts if part.name == "bin")
+
+
 def next_intermediate(view: ClusterView, host: HostView) -> ImageInfo | None:
     """The rootfs image whose control plane this host takes next, before it is drained for the images of the view. None: it is ready for these."""
     running = version_numbers(view.version_of(host))[:2]

@@ -106,8 +106,9 @@ def balancer_written(view: ClusterView, host: HostView) -> bool:
     assert host.facts is not None
     if any(f"{MANIFESTS}/{m}" in host.facts.files for m in other_manifests(view, host)):
         return False
-    # lvscare's pod of the first releases stays until its servers change.
-    return any(_written(host.facts, balancer_files(view, host, starts_clean=clean)) for clean in (True, False))
+    # lvscare's pod of the first releases stays until its servers change or its host is updated.
+    forms = (True,) if host.name in view.updates.updating else (True, False)
+    return any(_written(host.facts, balancer_files(view, host, starts_clean=clean)) for clean in forms)
 
 
 def _written(facts: HostFacts, files: tuple[File, ...]) -> bool:

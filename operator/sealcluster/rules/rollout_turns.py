@@ -8,17 +8,20 @@ from functools import cached_property, partial
 from sealcluster.core.images import version_numbers
 from sealcluster.core.plan import Problem, Stops
 from sealcluster.core.state import MAINTENANCE
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import JOINED, ClusterView, HostView
 from sealcluster.rules.certificates import distrustful
-from sealcluster.rules.disruption import away, cordoned, first_obstacle, no_place, reason_not_to_disrupt, set_aside
+from sealcluster.rules.disruption import away, cordoned, first_obstacle, max_unavailable, no_place, reason_not_to_disrupt, set_aside
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.etcd_snapshots import before_update
+from sealcluster.rules.etcd_versions import member_behind, needed_patch
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import API_SERVER, JOIN_JOB, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout_gate import closed_window, missing_approval
 from sealcluster.rules.rollout_progress import begins_with_drain, earlier_update_failed, spec_changed
+
+RECONNECT_JOB = "reconnect"
 
 
 class Turns:
@@ -51,6 +54,12 @@ class Turns:
         drained = (h for h in self._queue if _drained(self._view, h))
         return [h for h in drained if self._unapproved is not None or (self._control_plane and not h.is_control_plane)]
 
+    @cached_property
+    def to_reconnect(self) -> list[HostView]:
+        """Hosts whose clients leave a single API server now. A restart of kubelet makes its pods unready for a moment, so they take turns."""
+        held = self._blocked or self._unapproved or self._closed
+        return [] if held else self._bound[: max_unavailable(self._view)]
+
     def choose(self) -> Iterator[tuple[HostView, str]]:
         """Yield each waiting host in order, with what it waits for; empty: its update begins."""
         checks = (
@@ -61,6 +70,7 @@ class Turns:
             self._is_approved,
             self._window_is_open,
             self._control_plane_goes_first,
+            self._clients_are_reconnected,
             self._room_to_drain,
             self._drain_was_forecast,
         )
@@ -104,6 +114,9 @@ class Turns:
             return f"{self._busy[0]} to be updated"
         return "" if self._control_plane[0] == host.name else f"{self._control_plane[0]} to be updated"
 
+    def _clients_are_reconnected(self, host: HostView) -> str:
+        return f"the kubelet of {self._bound[0].name} to reconnect" if self._bound and not cordoned(self._view, host) else ""
+
     def _room_to_drain(self, host: HostView) -> str:
         return no_place(self._view, host, self._taken)
 
@@ -129,6 +142,14 @@ class Turns:
         if not view.cluster.dns_ready:
             return "CoreDNS"
         return next((f"{h.name} to take pods again" for h in self.drained_too_early), "")
+
+    @cached_property
+    def _bound(self) -> list[HostView]:
+        """Hosts that an earlier release joined, while the spec changes and there are several API servers to choose from."""
+        view = self._view
+        if view.state.balanced or not self._changed or len(view.joined_control_plane) < 2:
+            return []
+        return [h for h in view.desired if h.done(JOINED) and not h.done(RECONNECT_JOB) and not view.failing(h)]
 
     @cached_property
     def _unready(self) -> list[str]:
@@ -158,7 +179,7 @@ def reason_not_to_update(view: ClusterView, host: HostView) -> str:
     """What the update or the reboot of a control-plane host waits for, apart from its turn."""
     if not host.is_control_plane:
         return ""
-    checks = (_hosts_file_is_written, _gate_is_open, _authorities_are_settled, _snapshots_are_taken)
+    checks = (_hosts_file_is_written, _gate_is_open, _authorities_are_settled, _snapshots_are_taken, member_behind)
     return first_obstacle((partial(check, view) for check in checks), host)
 
 
@@ -185,11 +206,18 @@ def _snapshots_are_taken(view: ClusterView, host: HostView) -> str:
     return next((f"a snapshot of etcd on {h.name}" for h in hosts if before_update(view, h)), "")
 
 
-def update_order(view: ClusterView, host: HostView) -> tuple[bool, bool, tuple[int, ...], bool]:
-    """Control-plane hosts first, and the oldest control plane first. Among equals, those that an earlier update left unfinished or cordoned."""
+def update_order(view: ClusterView, host: HostView) -> tuple[bool, bool, tuple[int, ...], bool, bool]:
+    """Control-plane hosts first, and the oldest control plane first. Among equals, those whose etcd needs a patch, then those that an
+    earlier update left unfinished or cordoned."""
     image = next_intermediate(view, host)
     unfinished = earlier_update_failed(view, host) or cordoned(view, host)
-    return not host.is_control_plane, image is None, version_numbers(image.version) if image else (), not unfinished
+    return (
+        not host.is_control_plane,
+        image is None,
+        version_numbers(image.version) if image else (),
+        not needed_patch(view, host),
+        not unfinished,
+    )
 
 
 def _drained(view: ClusterView, host: HostView) -> bool:
@@ -199,3 +227,12 @@ def _drained(view: ClusterView, host: HostView) -> bool:
         return False
     running = view.running.get(host.name)
     return node.cordoned or bool(host.entry and host.entry.drained) or (running is not None and running.drains)
+
+
+def next_in_line(view: ClusterView) -> list[HostView]:
+    """The hosts that get other images next, while an update is under way on another one."""
+    outdated = [h for h in view.desired if h.name in view.updates.outdated and not view.failing(h)]
+    working = {a.host for a in view.running.values() if a.disruptive} | view.updates.updating if outdated else set()
+    waiting = (h for h in outdated if h.name not in working and not cordoned(view, h))
+    queue = sorted(waiting, key=lambda h: update_order(view, h)) if working & (view.updates.outdated | view.updates.updating) else []
+    return queue[: 1 if queue and queue[0].is_control_plane else max_unavailable(view)]

@@ -31,9 +31,11 @@ class Step:
     done: int
     total: int
     seconds_left: float = 0.0
+    unit: str = ""
+    """What is counted, if the title does not tell."""
 
     def __str__(self) -> str:
-        text = f"{self.title} {self.done}/{self.total}" if self.total else self.title
+        text = f"{self.title} {self.done}/{self.total} {self.unit}".rstrip() if self.total else self.title
         return f"{text}, about {math.ceil(self.seconds_left / 60)} min left" if self.seconds_left else text
 
 
@@ -173,7 +175,10 @@ def _step(phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], running: 
     busy = {a.phase for a in running.values()}
     unfinished = [name for name, plan in plans.items() if plan.actions]
     name = next((n for n in unfinished if n in busy), next(iter(unfinished), None))
-    return Step(name, phases[name].title, plans[name].done, plans[name].total, plans[name].seconds_left) if name else None
+    if name is None:
+        return None
+    plan = plans[name]
+    return Step(name, phases[name].title, *(plan.steps or (plan.done, plan.total)), plan.seconds_left, "steps" if plan.steps else "")
 
 
 def _working(

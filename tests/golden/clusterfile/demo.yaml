@@ -114,6 +114,12 @@ apiServer:
     value: 'true'
   - name: profiling
     value: 'false'
+  - name: shutdown-delay-duration
+    value: 5s
+  - name: shutdown-send-retry-after
+    value: 'true'
+  - name: shutdown-watch-termination-grace-period
+    value: 1s
   extraVolumes:
   - hostPath: /etc/kubernetes/audit-policy.yml
     mountPath: /etc/kubernetes/audit-policy.yml

@@ -32,6 +32,8 @@ apiServer:
     audit-policy-file: /etc/kubernetes/audit-policy.yml
     enable-aggregator-routing: 'true'
     profiling: 'false'
+    shutdown-delay-duration: 5s
+    shutdown-send-retry-after: 'true'
     v: '1'
   extraVolumes:
   - hostPath: /etc/kubernetes/audit-policy.yml

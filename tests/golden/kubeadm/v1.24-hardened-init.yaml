@@ -32,6 +32,8 @@ apiServer:
     kubelet-certificate-authority: /etc/kubernetes/pki/ca.crt
     profiling: 'false'
     service-account-extend-token-expiration: 'false'
+    shutdown-delay-duration: 5s
+    shutdown-send-retry-after: 'true'
     tls-cipher-suites: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
     tls-min-version: VersionTLS12
   extraVolumes:

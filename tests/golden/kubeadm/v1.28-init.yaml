@@ -28,6 +28,9 @@ apiServer:
     audit-log-path: /var/log/kubernetes/audit.log
     audit-policy-file: /etc/kubernetes/audit-policy.yml
     enable-aggregator-routing: 'true'
+    shutdown-delay-duration: 5s
+    shutdown-send-retry-after: 'true'
+    shutdown-watch-termination-grace-period: 1s
   extraVolumes:
   - hostPath: /etc/kubernetes/audit-policy.yml
     mountPath: /etc/kubernetes/audit-policy.yml

@@ -46,6 +46,12 @@ apiServer:
     value: 'false'
   - name: service-account-extend-token-expiration
     value: 'false'
+  - name: shutdown-delay-duration
+    value: 5s
+  - name: shutdown-send-retry-after
+    value: 'true'
+  - name: shutdown-watch-termination-grace-period
+    value: 1s
   - name: tls-cipher-suites
     value: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
   - name: tls-min-version

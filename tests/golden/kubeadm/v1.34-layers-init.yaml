@@ -43,6 +43,12 @@ apiServer:
     value: 'true'
   - name: profiling
     value: 'false'
+  - name: shutdown-delay-duration
+    value: 5s
+  - name: shutdown-send-retry-after
+    value: 'true'
+  - name: shutdown-watch-termination-grace-period
+    value: 1s
   - name: v
     value: '1'
   extraVolumes:

@@ -36,6 +36,12 @@ apiServer:
     value: /etc/kubernetes/audit-policy.yml
   - name: enable-aggregator-routing
     value: 'true'
+  - name: shutdown-delay-duration
+    value: 5s
+  - name: shutdown-send-retry-after
+    value: 'true'
+  - name: shutdown-watch-termination-grace-period
+    value: 1s
   extraVolumes:
   - hostPath: /etc/kubernetes/audit-policy.yml
     mountPath: /etc/kubernetes/audit-policy.yml

@@ -13,7 +13,7 @@ spec:
     - --vs
     - 10.103.97.2:6443
     - --health-path
-    - /healthz
+    - /readyz
     - --health-schem
     - https
     - --rs

@@ -240,3 +240,81 @@ async def test_kubeadm_finds_images_that_an_image_service_has_renamed(m1, calls,
         "rm registry.k8s.io/kube-apiserver:v1.32.3",
         "rm registry.k8s.io/coredns/coredns:v1.12.1",
     ]
+
+
+STAGING_KUBEADM = """#!/bin/sh
+case "$1 $3" in
+"init control-plane") pods='kube-apiserver kube-controller-manager kube-scheduler' tag=v1.35.2 ;;
+"init etcd") pods=etcd tag=$(cat @ROOT@/etcd-tag) ;;
+*) [ "$1" != upgrade ] || echo "kubeadm $*" >>@ROOT@/calls; exit 0 ;;
+esac
+for pod in $pods; do echo "    image: r/$pod:$tag" >@ROOT@/etc/kubernetes/manifests/$pod.yaml; done
+"""
+STAGING_KUBECTL = """#!/bin/sh
+case "$*" in
+*"get configmap"*) echo 'apiVersion: kubeadm.k8s.io/v1beta4' ;;
+*"get pods"*) sed -n 's/^ *image: //p' @ROOT@/etc/kubernetes/manifests/*.yaml | tr '\\n' ' ' ;;
+*) echo found ;;
+esac
+"""
+STAGING_CRICTL = """#!/bin/sh
+case "$1 $4" in
+"ps Running") echo "$6" | tr -d '^$' ;;
+stop*) echo "stop $4" >>@ROOT@/calls ;;
+esac
+"""
+
+
+@pytest.fixture
+def staged(m1, calls):
+    """A control-plane host of v1.34.4 with etcd 3.6.5, whose kubeadm can write static pods ahead. Returns a reader of the pods' tags."""
+    root, pods = str(m1.box.root), m1.file("/etc/kubernetes/manifests")
+    pods.mkdir(parents=True)
+    address = "    kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint: 10.0.0.1:6443\n"
+    for pod in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
+        (pods / f"{pod}.yaml").write_text(f"{address}    image: r/{pod}:v1.34.4\n")
+    (pods / "etcd.yaml").write_text("    image: r/etcd:3.6.5-0\n")
+    m1.file("/etcd-tag").write_text("3.6.6-0")
+    m1.file("/var/lib/kubelet").mkdir(parents=True, exist_ok=True)
+    m1.file("/var/lib/kubelet/config.yaml").touch()
+    m1.file(f"{ROOT}/bin/kubeadm").write_text(STAGING_KUBEADM.replace("@ROOT@", root))
+    m1.file(f"{ROOT}/bin/kubelet").write_text("#!/bin/sh\necho v1.35.2\n")
+    m1.file(f"{ROOT}/bin/kubelet").chmod(0o755)
+    tools = {"kubectl": STAGING_KUBECTL, "crictl": STAGING_CRICTL, "curl": "#!/bin/sh\n", "kubelet": "#!/bin/sh\necho v1.34.4\n"}
+    for name, text in tools.items():
+        m1.box.tool(name, text.replace("@ROOT@", root))
+    return lambda: [file.read_text().rpartition(":")[2].strip() for file in sorted(pods.iterdir())]
+
+
+async def test_static_pods_and_kubelet_restart_once_and_etcd_stops_after_the_api_server(m1, calls, staged):
+    await done(m1, KubeadmUpgrade(ROOT, "v1.35.2", "m1", "control-plane"))
+    found = calls()
+    order = ["systemctl stop kubelet.service", "stop kube-apiserver", "stop etcd", "systemctl restart kubelet.service"]
+    assert sorted(order, key=found.index) == order
+    assert found[-1].startswith("kubeadm upgrade node --etcd-upgrade=false")
+    assert staged() == ["3.6.6-0", "v1.35.2", "v1.35.2", "v1.35.2"]
+    assert "v1.35.2" in (m1.box.bin / "kubelet").read_text()
+    assert not {"kubelet", "restarting"} & {path.name for path in m1.box.state.iterdir()}
+    m1.file("/w").mkdir()
+    m1.file("/w/init.sh").write_text(f"cp {m1.file(f'{ROOT}/bin/kubelet')} {m1.box.bin}\n")
+    await done(m1, RunScript("/w", "init.sh", joined=True))
+    assert not [line for line in calls() if line.startswith("stop")]
+
+
+async def test_a_kubelet_that_cannot_start_yet_waits_for_the_init_script(m1, calls, staged):
+    m1.file("/restarts").write_text("1")
+    await done(m1, KubeadmUpgrade(ROOT, "v1.35.2", "m1", "control-plane"))
+    assert "v1.34.4" in (m1.box.bin / "kubelet").read_text()
+    calls()
+    m1.file("/restarts").unlink()
+    m1.file("/w").mkdir()
+    m1.file("/w/init.sh").write_text(f"cp {m1.file(f'{ROOT}/bin/kubelet')} {m1.box.bin}\n")
+    await done(m1, RunScript("/w", "init.sh", joined=True))
+    found = calls()
+    assert found.index("stop kube-apiserver") < found.index("stop etcd") < found.index("systemctl restart kubelet.service")
+
+
+async def test_an_upgrade_never_leads_to_an_older_etcd(m1, staged):
+    m1.file("/etcd-tag").write_text("3.6.4-0")
+    await done(m1, KubeadmUpgrade(ROOT, "v1.35.2", "m1", "control-plane"))
+    assert staged()[0] == "3.6.5-0"

@@ -103,11 +103,11 @@ def rebuilt(built: Built, ref: str, image: str) -> Built:
     return Built(replace(built.info, ref=ref, digest=digest, registry=tree), {**built.content, new: data})
 
 
-def rootfs(ref: str, arch: str = "amd64", version: str = VERSION) -> Built:
-    """A Kubernetes rootfs image with everything that the phases need."""
+def rootfs(ref: str, arch: str = "amd64", version: str = VERSION, etcd: tuple[str, ...] = ()) -> Built:
+    """A Kubernetes rootfs image with everything that the phases need. `etcd`: tags of etcd in it; kubeadm installs the first one."""
     content: dict[str, bytes] = {}
     parts = (
-        _part("bin", {f"bin/{b}": f"{b} {version} {arch}".encode() for b in ("kubeadm", "kubelet", "kubectl")}, content),
+        _part("bin", {f"bin/{b}": " ".join((b, version, arch, *etcd[:1])).encode() for b in ("kubeadm", "kubelet", "kubectl")}, content),
         _part("cri", {"cri/containerd.tar": b"containerd", "cri/registry": b"registry"}, content),
         _part(
             "etc",
@@ -117,7 +117,7 @@ def rootfs(ref: str, arch: str = "amd64", version: str = VERSION) -> Built:
         _part("scripts", {path: text.encode() for path, text in SCRIPTS.items()}, content),
     )
     images = tuple(f"{name}:{version}" for name in KUBEADM_IMAGES)
-    images += ("library/haproxy:3.0", "labring/lvscare:v4.3.7")
+    images += ("library/haproxy:3.0", "labring/lvscare:v4.3.7", *(f"etcd:{tag}" for tag in etcd))
     labels = {"sealos.io.type": "rootfs", "version": version, "vip": "$defaultVIP", "image": LVSCARE}
     info = ImageInfo(
         ref=ref,

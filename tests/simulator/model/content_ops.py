@@ -205,7 +205,7 @@ async def pull_images(run: Execution, op: PullImages) -> None:
     machine = run.machine
     if not machine.units.active("containerd"):
         raise Failed(1, "crictl: connect: no such file or directory: containerd.sock")
-    names = KUBEADM_IMAGES if op.role == "control-plane" else WORKER_IMAGES
+    names = WORKER_IMAGES if op.role == "worker" else KUBEADM_IMAGES
     wanted = [f"{name}:{op.version}" for name in names]
     wanted += [image.partition("/")[2] if ":" in image.partition("/")[0] else image for image in (*op.images, *op.optional)]
     for image in wanted:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from sealcluster.core.images import version_numbers
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import expiry
 from simulator.model.etcd import EtcdCluster, Member
@@ -33,6 +34,11 @@ def kubelet_version(machine: Machine | None) -> str:
 def api_server_version(machine: Machine) -> str:
     """Version of the API server in its manifest; empty without one."""
     return version_in(machine.files.text(f"{MANIFESTS}/kube-apiserver.yaml"))
+
+
+def etcd_version(machine: Machine) -> tuple[int, ...]:
+    """Version of etcd in its manifest; empty without one."""
+    return version_numbers(machine.files.text(f"{MANIFESTS}/etcd.yaml").rpartition(":")[2])
 
 
 def version_in(manifest: str) -> str:

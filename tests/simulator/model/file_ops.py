@@ -32,6 +32,7 @@ from simulator.model.etcd import EtcdRefused
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import MANIFESTS, PKI
+from simulator.model.restart_ops import RESTARTING, leave
 from simulator.model.shell import bash
 
 
@@ -79,6 +80,9 @@ async def run_script(run: Execution, op: RunScript) -> None:
         now = {path: run.machine.files.sha256(path) for path in run.machine.managed}
         run.machine.managed = {path: digest for path, digest in now.items() if digest is not None}
         if op.joined:
+            if run.world.pods.kubelets.get(run.machine.name) != run.machine.files.text("/usr/bin/kubelet"):
+                leave(run, etcd=True)
+                run.machine.files.remove(RESTARTING)
             run.machine.units.start("kubelet", run.now)
     await run.spend(0.4)
 
@@ -202,22 +206,23 @@ async def reboot(run: Execution, op: Reboot) -> None:
     if run.machine.installing:
         raise Failed(1, "rebooting: a program blocks it, such as a package manager (systemd-inhibit --list)")
     if run.machine.boot_id == op.boot_id:
+        kube = run.world.control_planes.of(run.machine)
+        had_quorum = kube is not None and kube.etcd.quorum() and not all(map(kube.etcd.alive, kube.etcd.voters()))
+        leave(run, etcd=True)
+        if kube is not None and had_quorum and not kube.etcd.quorum() and len(kube.etcd.voters()) > 1:
+            run.world.violate(f"{run.machine.name}: its reboot costs etcd its quorum")
         run.world.spawn(_reboot_later(run, op.boot_id), f"reboot-{run.machine.name}")
 
 
 async def _reboot_later(run: Execution, boot_id: str) -> None:
     kube = run.world.control_planes.of(run.machine)
-    sick = kube is not None and not all(kube.etcd.alive(member) for member in kube.etcd.voters())
     await asyncio.sleep(2.0)
     if run.machine.boot_id != boot_id or not run.machine.powered or run.machine.installing:
         return
     others = [n for n in kube.nodes.values() if n.name != run.machine.name and n.ready and not n.unschedulable] if kube else []
     if kube and not kube.nodes[run.machine.name].unschedulable and any(CONTROL_PLANE_TAINT not in n.taints for n in others):
         run.world.violate(f"{run.machine.name}: rebooted under its pods")
-    had_quorum = sick and kube is not None and kube.etcd.quorum()  # nobody can know of a member that fails in these seconds
     run.world.reboot(run.machine)
-    if kube is not None and had_quorum and not kube.etcd.quorum() and len(kube.etcd.voters()) > 1:
-        run.world.violate(f"{run.machine.name}: its reboot costs etcd its quorum")
 
 
 @simulates(StartUnits, seconds=(0.2, 2.0))

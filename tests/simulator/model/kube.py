@@ -61,6 +61,8 @@ class ModelKube:
     """Bootstrap tokens and their expiry (correct Unix time)."""
     settings: str = ""
     """kubeadm's documents, if they have changed since the cluster was created."""
+    cluster_configuration: str = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\n"
+    """What kubeadm has stored, as far as SealCluster changes it without kubeadm."""
     writes: int = 0
     """Number of writes of a client that were acknowledged."""
     configured: bool = False

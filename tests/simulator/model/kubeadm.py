@@ -27,6 +27,7 @@ from simulator.model.machine import (
     PKI,
     Machine,
 )
+from simulator.model.restart_ops import check_etcd_upgrade, come_back, leave
 
 KUBERNETES = "/etc/kubernetes"
 KUBELET_SETTINGS = "/var/lib/kubelet/config.yaml"
@@ -76,6 +77,15 @@ def write_manifests(run: Execution, kube: ModelKube) -> None:
 
 def _manifest(kube: ModelKube, name: str, version: str) -> bytes:
     return f"# cluster {kube.etcd.id}\n    image: registry.k8s.io/{name.removesuffix('.yaml')}:{version}\n".encode()
+
+
+def _etcd_manifest(kube: ModelKube, machine: Machine) -> bytes:
+    return _manifest(kube, "etcd.yaml", _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version))
+
+
+def _etcd_tag(kubeadm: list[str], version: str) -> str:
+    """Most images of the model give etcd the version of Kubernetes. The others name it in their kubeadm."""
+    return kubeadm[3] if len(kubeadm) > 3 else version
 
 
 def copy_manifests(machine: Machine) -> None:
@@ -144,7 +154,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     write_manifests(run, kube)
     member = kube.etcd.found(config.node.name, f"https://{config.node.address}:2380", machine.name)
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-    machine.files.write(f"{MANIFESTS}/etcd.yaml", _manifest(kube, "etcd.yaml", kube.version), 0o600)
+    machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, machine), 0o600)
     await run.until(
         CONTROL_PLANE_TIMEOUT,
         "waiting for the control plane",
@@ -312,7 +322,7 @@ async def _start_member(run: Execution, kube: ModelKube, member: Member) -> None
         await run.spend(2.0)
         raise Failed(1, "error execution phase etcd-join: the member has lost its data: tocommit is out of range [lastIndex(0)]")
     run.machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-    run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _manifest(kube, "etcd.yaml", kube.version), 0o600)
+    run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, run.machine), 0o600)
     await run.until(
         ETCD_TIMEOUT, "waiting for the new etcd member", lambda: run.world.control_planes.etcd_runs(run.machine, member, run.now)
     )
@@ -341,6 +351,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     if kubeadm[1:2] != [op.version]:
         raise Failed(1, f"the kubeadm to use is {kubeadm[1:2]}, not {op.version}")
     kube = planes.of(machine)
+    await come_back(run, 90.0)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
     before = version_in(machine.manifest_copies.get("kube-apiserver.yaml", b"").decode())
@@ -352,15 +363,19 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         raise Failed(1, f"[ERROR ImagePull]: failed to pull {lacking[0]}:{op.version}")
     if op.first:
         _check_versions(run, kube, op.version)
-        kube.version = op.version
-        kube.admins_bound |= version_numbers(op.version) >= (1, 29)
     elif kube.version != op.version:
         raise Failed(1, f"the cluster's configuration is of {kube.version}")
     if op.role == "control-plane":
-        for name in sorted(CONTROL_PLANE_MANIFESTS):
-            machine.files.write(f"{MANIFESTS}/{name}", _manifest(kube, name, op.version), 0o600)
+        tags = {**dict.fromkeys(CONTROL_PLANE_MANIFESTS, op.version), "etcd.yaml": _etcd_tag(kubeadm, op.version)}
+        check_etcd_upgrade(run, tags["etcd.yaml"])
+        leave(run, etcd=True)
+        for name, tag in sorted(tags.items()):
+            machine.files.write(f"{MANIFESTS}/{name}", _manifest(kube, name, tag), 0o600)
             await run.spend(0.1)
-        await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
+        await come_back(run)
+        if op.first:
+            kube.version = op.version
+            kube.admins_bound |= version_numbers(op.version) >= (1, 29)
         machine.healthy_manifests = {}
         copy_manifests(machine)
     await run.spend(0.3)
@@ -373,6 +388,7 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
     machine, planes = run.machine, run.world.control_planes
     kube = planes.of(machine)
+    await come_back(run, 90.0)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
     if op.config:

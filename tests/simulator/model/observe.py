@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
+from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
 from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, KUBELET_FLAGS, MANIFESTS, REBOOT_REQUIRED, Machine
@@ -128,6 +129,5 @@ def _etcd(world: ModelWorld, machine: Machine, now: float) -> EtcdFacts | None:
     if member is None or not world.control_planes.etcd_runs(machine, member, now):
         return None
     healthy = world.control_planes.etcd_healthy(machine, kube, now)
-    return EtcdFacts(
-        etcd.id, member_id, healthy and not etcd.alarm, etcd.member_list() if healthy else ()
-    )  # reading the member list needs the quorum
+    members = etcd.member_list() if healthy else ()  # reading the list needs the quorum
+    return EtcdFacts(etcd.id, member_id, healthy and not etcd.alarm, members, etcd_version(machine))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
@@ -74,6 +74,11 @@ class ModelWorkload:
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""
         return (await self._kube("reading kubeadm's configuration")).version
+
+    async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
+        """Change the stored ClusterConfiguration."""
+        kube = await self._kube("changing kubeadm's configuration")
+        kube.cluster_configuration = change(kube.cluster_configuration)
 
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Create a bootstrap token or extend it."""

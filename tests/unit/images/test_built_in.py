@@ -81,6 +81,7 @@ async def test_kubernetes_has_upstreams_programs_and_container_images(upstream: 
     assert programs(mirrored, info) == versioned | {path: upstream.program(path.rpartition("/")[2], "", arch) for path in paths}
     assert sorted(f"{name}:{tag}" for name, tag in info.registry.tags()) == [
         "coredns/coredns:v1.12.1",
+        "etcd:3.5.27-0",
         "etcd:3.6.5-0",
         *(f"kube-{name}:v1.34.3" for name in ("apiserver", "controller-manager", "proxy", "scheduler")),
         "library/haproxy:3.2.26-alpine",

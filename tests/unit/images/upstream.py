@@ -74,7 +74,7 @@ class Upstream(Registry):
         signed = f"-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n{''.join(sums)}-----BEGIN PGP SIGNATURE-----\n"
         self.files[f"{runc}.sha256sum"] = signed.encode()
         components = [f"kube-{name}:{version}" for name in ("apiserver", "controller-manager", "scheduler", "proxy")]
-        for name in (*components, "coredns/coredns:v1.12.1", "pause:3.10.1", "etcd:3.6.5-0", "etcd:3.5.24-0"):
+        for name in (*components, "coredns/coredns:v1.12.1", "pause:3.10.1", "etcd:3.6.5-0", "etcd:3.5.24-0", "etcd:3.5.27-0"):
             self.add_container(f"registry.k8s.io/{name}")
         self.add_container("docker.io/library/haproxy:3.2.26-alpine")
 

@@ -37,7 +37,7 @@ def test_labels_name_scripts_that_exist(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 def test_an_unknown_image_is_refused_with_what_there_is() -> None:
-    versions = (KUBERNETES, PREVIOUS, "v1.35.12", "v1.36.8", "v1.37.3")
+    versions = (KUBERNETES, PREVIOUS, "v1.35.12", "v1.36.8", "v1.37.3", "v1.30.3", "v1.31.4", "v1.32.3")
     listed = ", ".join([*(f"kubernetes:{version}" for version in versions), f"rough:{KUBERNETES}"])
     with pytest.raises(LabError, match=re.escape(listed)):
         build("kubernetes", "v1.0.0")

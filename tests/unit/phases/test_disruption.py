@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.core.facts import JobFacts, JournalEntry
+from sealcluster.core.facts import JobFacts
 from sealcluster.core.plan import Action, ActionType, Failure, PhasePlan, Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.phases import certificates, rollout
@@ -46,7 +46,6 @@ FEW, BACK, JOIN = "more healthy etcd members", "the control plane on m2 to be ba
 UPGRADES, RESTARTS = "m2 to finish its step: upgrade", "m2 to finish its step: restart"
 UPDATED, ASIDE = "m2 to be updated", "the maintenance of m2 to end"
 ORPHAN = {"os-task": JobFacts("os-task", "d", 1, "running")}
-NEW_KUBELET = views.journal("kubeadm-join") | {"init": JournalEntry("init", "d", 1, "done", 0, 995.0)}
 
 COLUMNS = (
     (Stops.CONTROLLERS, {}),
@@ -74,7 +73,6 @@ TABLE = {
     "m2's upgrade has begun":      (running(UPGRADE),                   *[UPGRADES] * 7),
     "m2's API server restarts":    (running(RESTART),                   *[RESTARTS] * 7),
     "m2 runs an orphaned task":    (drained("m2", jobs=ORPHAN),         *[BACK] * 6, UPDATED),
-    "m2 has just got its kubelet": (drained("m2", journal=NEW_KUBELET), *[BACK] * 6, UPDATED),
     "m2 is in maintenance":        (drained("m2", MAINTENANCE),         GO, GO, GO, ASIDE, ASIDE, GO, FEW),
 }
 # fmt: on

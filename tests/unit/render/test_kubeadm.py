@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from sealcluster.render.kubeadm.components import choose_proxy_mode
-from sealcluster.render.kubeadm.defaults import DEFAULT_AUDIT_POLICY, go_duration
+from sealcluster.render.kubeadm.defaults import DEFAULT_AUDIT_POLICY, go_duration, shutdown_flags, with_shutdown_flags
 from sealcluster.render.kubeadm.documents import certificate_names, init_documents, parse_documents, render_csr, render_init, render_join
 from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments, NodeInputs, Taint
 from unit.render.kubeadm_cases import DISCOVERY, GOLDEN, IMAGE, MINORS, TOKEN, USER, cases, cluster
@@ -204,7 +204,7 @@ def test_go_durations():
 
 def test_without_audit_nothing_of_it_is_left():
     found = documents(cluster(34, audit=False))["ClusterConfiguration"]["apiServer"]
-    assert list(flags(found)) == ["enable-aggregator-routing"]
+    assert list(flags(found)) == ["enable-aggregator-routing", *shutdown_flags(34)]
     assert "extraVolumes" not in found
 
 
@@ -286,3 +286,21 @@ def test_the_images_file_is_read_by_kind():
     assert parse_documents(text) == KubeadmDocuments(
         kubelet={"kind": "KubeletConfiguration", "maxPods": 5}, cluster={"kind": "ClusterConfiguration", "clusterName": "x"}
     )
+
+
+@pytest.mark.parametrize(
+    ("version", "own"),
+    [("v1beta3", {"shutdown-delay-duration": "30s"}), ("v1beta4", [{"name": "shutdown-delay-duration", "value": "30s"}])],
+)
+def test_a_stored_configuration_gets_the_shutdown_flags_that_it_lacks_and_its_version_has(version, own):
+    stored = yaml.safe_dump({"apiVersion": f"kubeadm.k8s.io/{version}", "apiServer": {"extraArgs": own}, "clusterName": "a"})
+    changed = with_shutdown_flags(stored, 26)
+    assert flags(yaml.safe_load(changed)["apiServer"]) == {"shutdown-delay-duration": "30s", "shutdown-send-retry-after": "true"}
+    assert yaml.safe_load(changed)["clusterName"] == "a"
+    assert with_shutdown_flags(changed, 26) is changed
+    assert "shutdown-watch-termination-grace-period" in with_shutdown_flags(changed, 27)
+
+
+@pytest.mark.parametrize("stored", ["", "[", "- a", "apiVersion: 1", "apiVersion: a/v1beta4\napiServer: {extraArgs: {a: b}}"])
+def test_a_stored_configuration_that_makes_no_sense_stays(stored):
+    assert with_shutdown_flags(stored, 34) == stored

@@ -45,14 +45,14 @@ def test_masters_are_listed_by_number():
     ]
 
 
-def test_lvscare_gets_what_sealos_gives_it():
+def test_lvscare_gets_what_sealos_gives_it_but_asks_for_readiness():
     (file,) = lvscare()
     assert file.path == "/etc/kubernetes/manifests/kube-sealos-lvscare.yaml"
     pod = yaml.safe_load(file.content)
     (container,) = pod["spec"]["containers"]
     assert (container["command"], container["args"][:7]) == (
         ["/usr/bin/lvscare"],
-        ["care", "--vs", "10.103.97.2:6443", "--health-path", "/healthz", "--health-schem", "https"],
+        ["care", "--vs", "10.103.97.2:6443", "--health-path", "/readyz", "--health-schem", "https"],
     )
     assert container["args"][7:] == [word for master in MASTERS for word in ("--rs", master)]
     assert container["env"] == [{"name": "LVSCARE_NODE_IP", "value": "10.0.0.21"}]

@@ -8,7 +8,7 @@ from sealab import conda
 from sealab.clusterimage import application, builtin, conformance, rough
 from sealab.mirror import FLANNEL
 from sealab.oci import Blobs, Layer, Settings
-from sealab.versions import KUBERNETES, NEWER, PREVIOUS
+from sealab.versions import KUBERNETES, NEWER, OLDER, PREVIOUS
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ def _conformance(version: str) -> Recipe:
 
 
 RECIPES: tuple[Recipe | BuiltIn, ...] = (
-    *(BuiltIn("kubernetes", version) for version in (KUBERNETES, PREVIOUS, *NEWER)),
+    *(BuiltIn("kubernetes", version) for version in (KUBERNETES, PREVIOUS, *NEWER, *OLDER)),
     *(_rough(version) for version in (conda.KUBERNETES if conda.available() else [KUBERNETES])),
     BuiltIn(*FLANNEL.split(":")),
     Recipe(

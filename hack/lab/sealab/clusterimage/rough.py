@@ -87,6 +87,7 @@ def _registry_content(blobs: Blobs, version: str) -> Iterator[tuple[str, str, Im
     for repository, tag in containers.kubeadm_images(version).items():
         bare = repository == "etcd" and containers.etcd_version(version).startswith(("v3.5.", "v3.6."))
         yield repository, tag, _etcd(packer, version) if bare else containers.for_kubeadm(packer, repository, version)
+    yield from (("etcd", tag, containers.etcd(packer, build)) for tag, build in containers.late_etcd(version).items())
     yield "haproxy", "2.6", containers.haproxy(packer)
     yield from ((item.repository, item.tag, item.image) for item in containers.lvscare(blobs))
 

@@ -106,8 +106,9 @@ _ETCD = {
 
 RECIPES: tuple[Recipe, ...] = (
     *(_kubernetes(version) for version in COMPILED),
-    Recipe(module="etcd", version="v3.6.5", commands=_ETCD),
+    Recipe(module="etcd", version="v3.6.14", commands=_ETCD),
     Recipe(module="etcd-3.5", version="v3.5.21", commands=_ETCD),
+    Recipe(module="etcd-3.5-late", version="v3.5.33", commands=_ETCD),
     Recipe(module="etcd-3.7", version="v3.7.0", commands=_ETCD),
     Recipe(
         module="containerd",

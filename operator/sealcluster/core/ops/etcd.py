@@ -22,6 +22,19 @@ class EtcdMember(Op):
         return Inputs({"action": self.action, "member_id": self.member_id})
 
 
+@operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class PatchEtcd(Op):
+    """Restart the control plane of this host with another tag of etcd's image. Safe to repeat."""
+
+    tag: str
+    node: str
+    """Name of the host's Node."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"tag": word(self.tag), "node": self.node})
+
+
 @operation(script="op_take_snapshot", repeatable=True, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class TakeSnapshot(Op):

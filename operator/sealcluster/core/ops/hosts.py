@@ -62,10 +62,13 @@ class WriteHosts(Op):
 
     entries: tuple[tuple[str, str], ...]
     """(address, name)."""
+    api_name: str = ""
+    """If this name gets another address, kubelet and kube-proxy are made to follow."""
 
     def inputs(self) -> Inputs:
         block = "".join(f"{word(address)} {word(name)}\n" for address, name in self.entries)
-        inputs = Inputs().put("in/block", block).place(f"{HOSTS_COPY}/in/block", block)
+        api = {"api_name": self.api_name, "api_address": next((address for address, name in self.entries if name == self.api_name), "")}
+        inputs = Inputs({**api}).put("in/block", block).place(f"{HOSTS_COPY}/in/block", block)
         inputs.place(f"{HOSTS_COPY}/restore.sh", Program("restore_hosts"))
         return inputs.place(HOSTS_DROP_IN, _HOSTS_DROP_IN, 0o644)
 

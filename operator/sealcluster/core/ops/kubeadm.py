@@ -26,6 +26,8 @@ class KubeadmInit(Op):
     """Digest of a snapshot of etcd in the host's store. etcd then starts with its content, as a new cluster with this host as its only member."""
     member: tuple[str, str] = ("", "")
     """Name and peer URL of that member."""
+    version: str = ""
+    """Kubernetes version whose kube-proxy and CoreDNS are pulled meanwhile; empty: none are."""
 
     def inputs(self) -> Inputs:
         name, url = map(word, self.member) if self.snapshot else ("", "")
@@ -35,6 +37,7 @@ class KubeadmInit(Op):
             "snapshot": self.snapshot,
             "member": name,
             "peer": url,
+            "version": self.version,
         }
         return Inputs(values).put("in/config", self.config).put_files(self.files)
 
@@ -55,9 +58,13 @@ class KubeadmJoin(Op):
     """URL of the API server for kubelet on a control-plane host. Empty: the control-plane endpoint."""
     hardened: bool = False
     """As for `KubeadmInit`."""
+    own_api: tuple[str, str, int] = ("", "", 0)
+    """Address on this host at which the API will answer once kubelet runs, the API's name and its port. /etc/hosts gets that entry before kubelet
+    starts. Without an address, it stays as it is."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"role": self.role, "server": self.server, "hardened": self.hardened}).put("in/config", self.config)
+        own: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
+        inputs = Inputs({"role": self.role, "server": self.server, "hardened": self.hardened, **own}).put("in/config", self.config)
         return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
 
 
@@ -135,6 +142,40 @@ class ConnectKubelet(Op):
 
     def inputs(self) -> Inputs:
         return Inputs({"server": self.server})
+
+
+@operation(script="op_reconnect_clients", repeatable=True, secrets={}, unit="kubelet")
+@dataclass(frozen=True, slots=True)
+class ReconnectClients(Op):
+    """Restart kubelet and kube-proxy if they are connected to the API server of another host, and not through this address."""
+
+    api_address: str
+
+    def inputs(self) -> Inputs:
+        return Inputs({"api_address": self.api_address})
+
+
+@operation(script="op_leave_control_plane", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class LeaveControlPlane(Op):
+    """Hand etcd's leadership over, and stop kubelet, the controllers and the API server so that no client notices. etcd goes on."""
+
+    def inputs(self) -> Inputs:
+        return Inputs()
+
+
+@operation(script="op_prepare_update", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class PrepareUpdate(Op):
+    """Unpack parts where `InstallRootfs` or `KubeadmUpgrade` will look for them, and pull the container images that the host lacks."""
+
+    directory: str
+    parts: tuple[str, ...]
+    version: str
+    role: str
+
+    def inputs(self) -> Inputs:
+        return Inputs({"directory": self.directory, "parts": self.parts, "version": self.version, "role": self.role, "images": ()})
 
 
 @operation(script="op_keep_manifests", repeatable=True, secrets={}, unit="")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -29,6 +29,10 @@ class Workload(Protocol):
 
     async def kubeadm_version(self) -> str:
         """The Kubernetes version in kubeadm's stored configuration; empty if it names none."""
+        ...
+
+    async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
+        """Change the ClusterConfiguration that the cluster stores, by compare-and-swap."""
         ...
 
     async def ensure_token(self, token: str, ttl: float) -> None:

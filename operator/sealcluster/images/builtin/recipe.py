@@ -69,7 +69,9 @@ class Recipe:
     def containers(self, ref: str) -> dict[str, str]:
         """Return the references of the container images that the recipe names, by a key."""
         release = self.release(ref)
-        return {key: text.format(release=release) for key, text in self.sources[ref.partition(":")[0]]["containers"].items()}
+        sources = self.sources[ref.partition(":")[0]]
+        named = sources["containers"] | sources.get("containersOfMinor", {}).get(version_numbers(release)[1], {})
+        return {key: text.format(release=release) for key, text in named.items()}
 
     def files(self, ref: str) -> dict[str, Path]:
         """Return the recipe's own files for the image, by their path in it."""

@@ -14,11 +14,11 @@ from sealcluster.core.ops import Job, RefreshConfiguration
 from sealcluster.core.state import Pending, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.phases.steps.upgrade import TOOLS
 from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.after_restore import Refresh, former_nodes
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.kubernetes_versions import kubeadm_parts
 
 REFRESH_JOB = "etcd-restore-refresh"
 
@@ -34,7 +34,7 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
         inputs = replace(cluster_inputs(view), kubernetes_version=refresh.version)
         config = render_init(inputs, node_inputs(view, host)).encode()
         on_the_way = (image for image in view.intermediate_for(host) if image.version == refresh.version)
-        parts = tuple(part.digest for image in on_the_way for part in image.parts if part.name == TOOLS)
+        parts = tuple(part for image in on_the_way for part in kubeadm_parts(image))
     identity = digest(view.state.restore.request, refresh.version, *sorted(refresh.parts))
     if parts and not host.running(REFRESH_JOB, identity):
         missing = await context.executor.missing(host.name, parts)

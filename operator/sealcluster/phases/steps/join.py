@@ -13,7 +13,7 @@ from sealcluster.render.kubeadm.documents import render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
-from sealcluster.rules.load_balancer import balancer_files
+from sealcluster.rules.load_balancer import HAPROXY, balancer, balancer_files
 from sealcluster.rules.names import JOIN_JOB, JOIN_TIMEOUT, digest_role
 
 RESET = ActionType("reset", "clean up after the failed join", Stops.NOTHING)
@@ -40,7 +40,10 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
     files = static_files(view, host) if host.is_control_plane else balancer_files(view, host)
     role = "control-plane" if host.is_control_plane else "worker"
     server = f"https://{host.node_ip}:{inputs.bind_port}" if host.is_control_plane and inputs.minor >= LOCAL_API_SERVER_MINOR else ""
-    op = KubeadmJoin(config, role, files, render_discovery(discovery).encode(), server, hardened=view.state.hardened)
+    # Until lvscare runs, packets to its address would leave the host.
+    own = host.node_ip if server else "127.0.0.1" if not host.is_control_plane and balancer(view, host) == HAPROXY else ""
+    own_api = own, inputs.endpoint_domain, inputs.endpoint_port
+    op = KubeadmJoin(config, role, files, render_discovery(discovery).encode(), server, view.state.hardened, own_api)
     await context.executor.run(host.name, Job(JOIN_JOB, _digest(view, host), op, timeout=JOIN_TIMEOUT), reason="KubeadmJoinFailed")
 
 

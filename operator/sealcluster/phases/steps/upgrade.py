@@ -7,17 +7,15 @@ from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.ops import Job, KubeadmUpgrade
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context
+from sealcluster.render.kubeadm.defaults import with_shutdown_flags
 from sealcluster.rules.kubeadm_inputs import patches
-from sealcluster.rules.kubernetes_versions import UPGRADE_JOB, upgrade_digest
-
-TOOLS = "bin"
-"""Name of the part of a rootfs image that has kubeadm."""
+from sealcluster.rules.kubernetes_versions import UPGRADE_JOB, kubeadm_parts, upgrade_digest
 
 
 async def upgrade(context: Context, view: ClusterView, host: HostView, image: ImageInfo | None = None) -> None:
     """Run `kubeadm upgrade`, with the kubeadm of the root file system or of a rootfs image that the host does not install."""
     version = image.version if image is not None else view.version
-    parts = tuple(part.digest for part in image.parts if part.name == TOOLS) if image is not None else ()
+    parts = kubeadm_parts(image) if image is not None else ()
     identity = upgrade_digest(view, host, version)
     if parts and not host.running(UPGRADE_JOB, identity):
         missing = await context.executor.missing(host.name, parts)
@@ -27,5 +25,9 @@ async def upgrade(context: Context, view: ClusterView, host: HostView, image: Im
     upgraded = (h for h in others if h.done(UPGRADE_JOB, upgrade_digest(view, h, version)))
     # Hosts that have returned to an earlier version since do not count.
     first = host.is_control_plane and all(version_numbers(view.version_of(h)) < version_numbers(version) for h in upgraded)
+    if first and not host.running(UPGRADE_JOB, identity):
+        # Only flags that the running version has too: until the upgrade, a host may still join with it.
+        minor = version_numbers(view.running_version)[1]
+        await context.executor.workload.change_kubeadm_configuration(lambda stored: with_shutdown_flags(stored, minor))
     op = KubeadmUpgrade(paths.rootfs(view.name), version, host.name, role, first=first, parts=parts, patches=patches(view, host))
     await context.executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason="KubeadmUpgradeFailed")

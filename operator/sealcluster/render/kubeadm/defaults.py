@@ -1,7 +1,7 @@
 """Default kubeadm settings, the lowest layer: sealos' defaults without the harmful ones.
 
 Kept: audit log, aggregator routing, subnets, and the kubelet's parallel image pulls and rates. Added: higher rates for
-the controller manager. Left out on purpose:
+the controller manager, and the API server's shutdown flags. Left out on purpose:
 
 - ``bind-address 0.0.0.0`` for controller manager and scheduler, and health and metrics ports of etcd, kube-proxy and kubelet on
   every interface: nothing in the cluster needs them there and three of them serve without authentication;
@@ -18,9 +18,13 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
+from sealcluster.core import yaml_reader
 from sealcluster.render.kubeadm.inputs import V1BETA4_MINOR, ClusterInputs
 from sealcluster.render.kubeadm.merge import union
+from sealcluster.render.yaml_writer import dump
 
+WATCHES_END_SINCE = 27
+"""First minor whose API server can end its watches when it shuts down."""
 AUDIT_POLICY_PATH = "/etc/kubernetes/audit-policy.yml"
 AUDIT_LOG_DIRECTORY = "/var/log/kubernetes"
 DEFAULT_AUDIT_POLICY = """\
@@ -52,10 +56,31 @@ def go_duration(span: timedelta) -> str:
     return f"{seconds // 3600}h{seconds % 3600 // 60}m{seconds % 60}s"
 
 
+def shutdown_flags(minor: int) -> dict[str, str]:
+    """Return the flags with which an API server fails /readyz for as long as load balancers need to notice, and then sends its clients elsewhere."""
+    flags = {"shutdown-delay-duration": "5s", "shutdown-send-retry-after": "true"}
+    return flags | ({"shutdown-watch-termination-grace-period": "1s"} if minor >= WATCHES_END_SINCE else {})
+
+
+def with_shutdown_flags(stored: str, minor: int) -> str:
+    """Return the ClusterConfiguration that a cluster stores, with the `shutdown_flags` that it lacks. kubeadm reports one that cannot be read."""
+    try:
+        (document,) = yaml_reader.load(stored)
+        listed = not document["apiVersion"].endswith("v1beta3")
+        flags = document.setdefault("apiServer", {}).setdefault("extraArgs", [] if listed else {})
+        present = {flag["name"] for flag in flags} if listed else set(flags)
+        missing = {name: value for name, value in shutdown_flags(minor).items() if name not in present}
+        document["apiServer"]["extraArgs"] = flags + [{"name": n, "value": v} for n, v in missing.items()] if listed else flags | missing
+    except (*yaml_reader.UNREADABLE, AttributeError, KeyError, TypeError, ValueError):
+        return stored
+    return dump([document]) if missing else stored
+
+
 def cluster_defaults(cluster: ClusterInputs) -> dict[str, Any]:
     """Return the default ClusterConfiguration, in the v1beta4 form."""
+    api_server = {"enable-aggregator-routing": "true", **shutdown_flags(cluster.minor)}
     document: dict[str, Any] = {
-        "apiServer": {"extraArgs": [{"name": "enable-aggregator-routing", "value": "true"}]},
+        "apiServer": {"extraArgs": [{"name": name, "value": value} for name, value in api_server.items()]},
         "controllerManager": {
             "extraArgs": [
                 {"name": "cluster-signing-duration", "value": go_duration(cluster.validity)},

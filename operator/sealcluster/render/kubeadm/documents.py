@@ -98,6 +98,11 @@ def patches_directory(cluster: ClusterInputs, *, init: bool) -> str:
     return str(merge(_image(cluster)[key], _user(cluster)[key]).get("patches", {}).get("directory", ""))
 
 
+def etcd_tag(cluster: ClusterInputs) -> str:
+    """Return the tag to which a document pins etcd's image; empty if kubeadm chooses it."""
+    return str(merge(_image(cluster)["cluster"], _user(cluster)["cluster"]).get("etcd", {}).get("local", {}).get("imageTag", ""))
+
+
 def certificate_names(cluster: ClusterInputs) -> CertificateNames:
     """Return the names that the certificates need in addition to those that kubeadm adds itself."""
     user, image = _user(cluster), _image(cluster)

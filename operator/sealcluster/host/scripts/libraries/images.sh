@@ -28,15 +28,20 @@ wait_for_batch() {
 	batch='' running=0
 }
 
-# pull_images <kubeadm>: the images that this kubeadm lists for $version, filtered by $role, and those in $images. Lists are kept in variables,
-# because containerd may have filled the disk.
+# pull_images <kubeadm>: the images that this kubeadm lists for $version, filtered by $role, and those in $images. With $only_missing, a tag
+# that the host has goes on naming the same image. Lists are kept in variables, because containerd may have filled the disk.
 pull_images() {
 	wanted=$("$1" config images list --kubernetes-version "$version") || fail "listing the images of $version: kubeadm failed"
-	[ "$role" != worker ] || wanted=$(printf '%s\n' "$wanted" | grep -E '/(kube-proxy|pause):')
+	case $role in
+	worker) wanted=$(printf '%s\n' "$wanted" | grep -E '/(kube-proxy|pause):') ;;
+	first) wanted=$(printf '%s\n' "$wanted" | grep -v -E '/(kube-proxy|coredns):') ;;
+	addons) wanted=$(printf '%s\n' "$wanted" | grep -E '/(kube-proxy|coredns):') ;;
+	esac
 	wanted=$(printf '%s\n' "$wanted" "$images" | sort -u)
 	[ -n "$wanted" ] || fail "pulling images: kubeadm listed none"
 	batch='' running=0 failed=''
 	for image in $wanted; do
+		[ -z "${only_missing-}" ] || ! crictl inspecti -q "$image" >/dev/null 2>&1 || continue
 		pull_again "$image" &
 		batch="$batch $!=$image"
 		running=$((running + 1))

@@ -86,6 +86,17 @@ unpack_parts() {
 	done
 }
 
+# unpack_ahead <directory>: makes it hold the parts in $parts and nothing else, unless an earlier job has done that.
+unpack_ahead() {
+	[ ! -d "$1" ] || [ "$(cat "$1.parts" 2>/dev/null)" != "$parts" ] || return 0
+	rm -rf "$1.parts" "$1" && mkdir -p "$1" || fail "making $1: the disk may be full"
+	# A partial tree would only fill the disk. The subshell catches the `exit` of a failure.
+	(unpack_parts "$1" && flush_tree "$1" && printf '%s\n' "$parts" >"$1.parts") && return
+	unpack_rc=$?
+	rm -rf "$1.parts" "$1"
+	exit "$unpack_rc"
+}
+
 # flush_tree <directory>: flushes its files to disk. Unlike a plain `sync` it does not wait for other data.
 flush_tree() {
 	find "$1" \( -type f -o -type d \) -print0 | xargs -0 -r sync

@@ -142,18 +142,13 @@ roll_back_pods() {
 	for pod in $watched_pods; do
 		[ -e "in/pods/$pod.yaml" ] && pod_has_changed "$pod" || continue
 		[ "$pod" != etcd ] || [ "$crashed" = etcd ] || ! [ -e "$pod_manifests/etcd.yaml" ] || continue
-		new=$R/etc/kubernetes/.sealcluster.manifest
-		cp -p "in/pods/$pod.yaml" "$new" && sync "$new" && mv "$new" "$pod_manifests/$pod.yaml" || return 1
+		put_manifest "in/pods/$pod.yaml" "$pod" || return 1
 	done
-	: >"$S/rolled-back"
+	: >"$S/restarting"
 }
 
-# After a rollback, waits until the API server is back. Otherwise the next attempt would fail for that, and hide the cause.
-await_rollback() {
-	[ -e "$S/rolled-back" ] || return 0
-	for _ in $(seq 45); do
-		kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 3s get --raw /readyz >/dev/null 2>&1 && break
-		sleep 2
-	done
-	rm -f "$S/rolled-back"
+# put_manifest <file> <pod>
+put_manifest() {
+	new=$R/etc/kubernetes/.sealcluster.manifest
+	cp "$1" "$new" && chmod 600 "$new" && sync "$new" && mv "$new" "$pod_manifests/$2.yaml"
 }

@@ -8,11 +8,11 @@ lacks() {
 		[ -z "$found" ]
 }
 
-# Prints the flag that skips the add-ons which the cluster lacks. From v1.32 on, kubeadm installs them unless its stored configuration disables them,
-# which that of an older cluster does not. Earlier versions look for themselves, and have no such flag.
+# Prints the flag that skips $skipped_phases and the add-ons which the cluster lacks. From v1.32 on, kubeadm installs them unless its stored
+# configuration disables them, which that of an older cluster does not. Earlier versions look for themselves, and have no such flag.
 skipping_absent_addons() {
-	absent=''
-	! lacks daemonset kube-proxy || absent=addon/kube-proxy
+	absent=${skipped_phases-}
+	! lacks daemonset kube-proxy || absent=${absent:+$absent,}addon/kube-proxy
 	! lacks deployment coredns || absent=${absent:+$absent,}addon/coredns
 	[ -z "$absent" ] || [ "$("$kubeadm" version -o short | cut -d . -f 2)" -lt 32 ] || printf '%s\n' "--skip-phases=$absent"
 }

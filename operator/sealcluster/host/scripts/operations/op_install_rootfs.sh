@@ -4,11 +4,14 @@
 dest=$R$root
 new=$dest.new
 trash=$dest.old
-rm -rf "$new" "$trash"
+# An earlier job may have unpacked the parts already.
+[ -d "$new" ] && [ "$(cat "$new.parts" 2>/dev/null)" = "$parts" ] && unpacked=1 || unpacked=''
+[ -n "$unpacked" ] || rm -rf "$new"
+rm -rf "$new.parts" "$trash"
 mkdir -p "$dest" "$new" "$trash" || fail "making $new: the disk may be full"
 # Remove a partial tree, which would only fill the disk. The subshell catches the `exit` of a failure.
 (
-	unpack_parts "$new"
+	[ -n "$unpacked" ] || unpack_parts "$new"
 	put_all "$new/" || fail "writing rendered files below $new: the disk may be full: $(disk_usage "$new")"
 ) || {
 	rc=$?

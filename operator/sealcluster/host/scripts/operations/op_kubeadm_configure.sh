@@ -1,5 +1,5 @@
 # Applies changed documents of kubeadm to the host's static pods and its kubelet.
-# Uses: kubeadm kubelet upgrade
+# Uses: kubeadm kubelet leave staging upgrade
 # Inputs: root node hardened patches in/config
 
 # A phase that is run by its name ignores skipPhases.
@@ -9,13 +9,13 @@ without_kube_proxy() {
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
-await_rollback
+await_restart
 if [ -s in/config ]; then
 	as_node "$kubeadm" init phase upload-config all --config in/config || exit
 	without_kube_proxy || as_node "$kubeadm" init phase addon kube-proxy --config in/config || exit
 fi
 # Reads the documents that are stored in the cluster, and changes only what differs.
-upgrade_offline node || exit
+upgrade_by_stages node || exit
 if [ -s in/config ]; then
 	rm -rf "$S/manifests/healthy" && keep_manifests || fail "changing settings: copying the static pod manifests failed"
 fi

@@ -1,6 +1,6 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
-# Uses: kubeadm rebuild
-# Inputs: directory hardened snapshot member peer in/config in/files
+# Uses: kubeadm rebuild images
+# Inputs: directory hardened snapshot member peer version in/config in/files
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
 put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
@@ -13,6 +13,8 @@ rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for 
 ignored=SystemVerification
 [ -z "$snapshot" ] || rebuild_etcd
 skip=$(skipping kubeconfig)
+# These two are needed only at the end. kubelet pulls what is missing then.
+[ -z "$version" ] || (role=addons images='' && pull_images kubeadm) >/dev/null 2>&1 &
 watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 # With systemd-resolved, init stores this host's resolvConf for all kubelets, and a host without that file could start no pod. On its own, the phase
@@ -24,3 +26,4 @@ fi
 keep_manifests || fail "initializing: copying the static pod manifests failed"
 admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"
 [ -z "$hardened" ] || harden
+wait

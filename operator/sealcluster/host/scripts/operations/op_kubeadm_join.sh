@@ -1,6 +1,6 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
-# Uses: kubeadm managed
-# Inputs: role server hardened in/config in/discovery in/files in/remove
+# Uses: kubeadm managed hosts
+# Inputs: role server hardened own_address api_name api_port in/config in/discovery in/files in/remove
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
 # answers. Otherwise it would first ask for a certificate, with growing delays while the host's own API server starts.
@@ -17,6 +17,36 @@ rotated_kubelet_conf() {
 	) && ln -sfn "$pem" "$R$keep/kubelet-client-current.pem" && sync "$config.new" && mv "$config.new" "$config"
 }
 
+# point_api_at <address>: changes our entry for the API in /etc/hosts, and in the copy that kubelet's start restores.
+point_api_at() (
+	cd "$S/hosts" && awk -v address="$1" -v name="$api_name" '$2 == name { $1 = address } { print }' in/block >in/new && mv in/new in/block &&
+		write_hosts ""
+)
+
+# past_own_address <command>...: kubelet and kube-proxy keep their first connections, so they get the host's own load balancer or API server from
+# their start. Neither runs before kubelet does, so the command alone sees /etc/hosts as it was.
+past_own_address() {
+	leader=$(awk -v name="$api_name" '$2 == name { print $1 }' "$S/hosts/in/block") && cp -p "$R/etc/hosts" in/hosts.before &&
+		point_api_at "$own_address" || fail "joining: writing /etc/hosts failed: the disk may be full"
+	[ "$role" != worker ] || await_balancer &
+	fallback=$!
+	# shellcheck disable=SC2016 # the inner shell expands them
+	unshare --mount sh -c 'mount --bind in/hosts.before "$0" && exec "$@"' "$R/etc/hosts" "$@"
+	joined=$?
+	kill_tree "$fallback"
+	return "$joined"
+}
+
+# A worker whose load balancer does not start joins through the control-plane host, and the status says what is wrong.
+# shellcheck disable=SC2016 # bash expands the words in single quotes, not this shell
+await_balancer() {
+	for _ in $(seq 20); do
+		sleep 1
+		! timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$own_address" "$api_port" 2>/dev/null || return 0
+	done
+	point_api_at "$leader"
+}
+
 put_all "$R" || fail "joining: writing the files of the static pods failed"
 ignored=SystemVerification skip=''
 if [ "$role" = worker ]; then
@@ -30,7 +60,7 @@ else
 	rotated_kubelet_conf || fail "joining: writing kubelet's certificate failed: the disk may be full"
 fi
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
-watching_pods kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
+watching_pods ${own_address:+past_own_address} kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 if [ "$role" = control-plane ]; then
 	keep_manifests || fail "joining: copying the static pod manifests failed"
 	admin_kubeconfig || fail "joining: writing /root/.kube/config failed"

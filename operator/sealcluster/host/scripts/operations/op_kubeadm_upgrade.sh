@@ -1,5 +1,5 @@
 # Runs `kubeadm upgrade`, and keeps what a return to the version before needs.
-# Uses: store images kubeadm upgrade
+# Uses: store images kubeadm leave staging
 # Inputs: root version node role first parts patches images
 
 # Keeps the static pods of the version before, and the etcdutl of its etcd. The copies are those that kubeadm wrote last, and an upgrade changes
@@ -18,26 +18,18 @@ keep_previous() {
 	find "$S/manifests" -maxdepth 1 -name 'v*' -mtime +90 -exec rm -rf {} +
 }
 require_patches
-await_rollback
+await_restart
 [ "$role" != control-plane ] || keep_previous || fail "upgrading: copying the static pod manifests failed: $(disk_usage "$S")"
 
-# The new kubeadm runs while the old kubelet still does: the image's init script replaces kubelet afterwards.
-kubeadm=$R$root/bin/kubeadm
+# The new kubeadm runs before the image's init script has installed it. On the way to that image, kubelet stays as it is.
+kubeadm=$R$root/bin/kubeadm next_kubelet=$R$root/bin/kubelet
 tools=$S/kubeadm
 if [ -n "$parts" ]; then
-	rm -rf "$tools" && mkdir "$tools" || fail "making $tools: the disk may be full"
-	unpack_parts "$tools"
-	kubeadm=$tools/bin/kubeadm
+	unpack_ahead "$tools"
+	kubeadm=$tools/bin/kubeadm next_kubelet=''
 fi
 [ -x "$kubeadm" ] || fail "upgrading: $kubeadm is missing"
 [ -z "$parts" ] || pull_images "$kubeadm"
-
-: >in/began
-if [ -n "$first" ]; then
-	upgrade_offline apply "$version" --yes || exit
-else
-	upgrade_offline node || exit
-fi
 
 # drop_flag <minor> <flag>: kubelet does not start with this flag from that minor version on. Only one version of kubeadm removes it, and the host
 # may have skipped that one.
@@ -50,12 +42,19 @@ drop_flag() {
 drop_flag 27 --container-runtime
 drop_flag 35 --pod-infra-container-image
 
+: >in/began
+if [ -n "$first" ]; then
+	upgrade_by_stages apply "$version" --yes || exit
+else
+	upgrade_by_stages node || exit
+fi
+
 if [ "$role" = control-plane ]; then
 	rm -rf "$S/manifests/healthy" && keep_manifests || fail "upgrading: copying the static pod manifests failed"
 	# kubeadm leaves a copy of etcd's data with each upgrade. There is a snapshot, and several minor versions in a row would fill the disk.
 	find "$R/etc/kubernetes/tmp" -maxdepth 1 -name 'kubeadm-backup-etcd-*' -newer in/began -exec rm -rf {} + 2>/dev/null
 fi
 if [ -n "$parts" ]; then
-	rm -rf "$tools"
+	rm -rf "$tools" "$tools.parts"
 	delete_parts
 fi

@@ -1,4 +1,4 @@
 # Restarts containers of the control plane's static pods, and waits until they run again.
-# Uses: etcd
+# Uses: leave
 # Inputs: containers
 restart_containers

@@ -1,10 +1,11 @@
 # Runs a script of an image. What it changes in managed files is not drift.
-# Uses: ports picture kubelet images
+# Uses: ports picture kubelet images leave
 # Inputs: cwd joined hardened ports in/command in/env
 
 # Files of running programs can't be overwritten, so kubelet stops first. Its pods go on.
 if [ -n "$joined" ]; then
 	runtime=$(containerd --version 2>/dev/null)
+	[ -s "$S/kubelet-version" ] || kubelet --version >"$S/kubelet-version" 2>/dev/null # an interrupted job may have replaced it
 	systemctl stop kubelet.service
 fi
 before_script
@@ -12,6 +13,11 @@ in_env "$d/in/command" "$R$cwd"
 rc=$?
 after_script
 if [ -n "$joined" ]; then
+	# A kubelet of another version computes other hashes of the static pods, and would restart them all at once.
+	if [ "$(kubelet --version 2>/dev/null)" != "$(cat "$S/kubelet-version")" ] || [ "$(containerd --version 2>/dev/null)" != "$runtime" ]; then
+		leave_control_plane etcd
+	fi
+	rm -f "$S/kubelet-version" "$S/restarting"
 	# Another containerd does not manage the network of the pods that the old one started: they start anew.
 	if [ "$(containerd --version 2>/dev/null)" != "$runtime" ]; then
 		crictl ps -q | xargs -r crictl stop --timeout 20 >/dev/null && crictl pods -q | xargs -r crictl rmp -f >/dev/null ||

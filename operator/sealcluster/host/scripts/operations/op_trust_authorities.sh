@@ -1,5 +1,5 @@
 # Changes a control-plane host to other CAs.
-# Uses: etcd kubeadm
+# Uses: leave kubeadm
 # Inputs: containers in/ca in/files
 put_all "$R" || fail "writing the certificate authorities: the disk may be full"
 trust_in_kubeconfigs

@@ -1,0 +1,164 @@
+"""What keeps an upgrade quiet and short: etcd's late patch, clients that leave one host, work done ahead, and progress that moves."""
+
+import re
+from dataclasses import replace
+
+import pytest
+
+from sealcluster.api.conditions import Reason
+from sim.lives import cluster, live
+from sim.updates import Watch, images
+from simulator import scenarios
+from simulator.model.catalog import rootfs
+from simulator.model.control_plane import etcd_version
+from simulator.model.images import ModelImages
+
+HOSTS = ("m1", "m2", "m3", "w1")
+ETCD = {
+    "v1.33.4": ("3.5.21-0",),
+    "v1.33.5": ("3.5.26-0",),
+    "v1.34.1": ("3.6.4-0",),
+    "v1.34.9": ("3.6.5-0", "3.5.24-0", "3.5.27-0"),
+    "v1.35.9": ("3.6.6-0",),
+    "v1.36.9": ("3.6.8-0",),
+    "v1.37.1": ("3.7.0-0",),
+    "v1.37.9": ("3.7.0-0", "3.6.11-0"),
+}
+
+
+@pytest.fixture(autouse=True)
+def real_etcd_versions(monkeypatch):
+    created = ModelImages.__init__
+
+    def with_versions(self, *arguments):
+        created(self, *arguments)
+        for version, etcd in ETCD.items():
+            self.add(rootfs(f"registry.example/kubernetes:{version}", version=version, etcd=etcd))
+
+    monkeypatch.setattr(ModelImages, "__init__", with_versions)
+
+
+def at(version, *hosts, **more):
+    return cluster(*(hosts or HOSTS), images=images(version), **more)
+
+
+def started(life, *kinds):
+    """Returns a list that gets the host and the title of each action of these kinds."""
+    found = []
+
+    def note(report):
+        found.extend(step for a in report.running.values() if a.type.name in kinds and (step := f"{a.host}: {a.title}") not in found)
+
+    life.each.append(note)
+    return found
+
+
+def test_all_members_take_the_late_patch_before_the_first_upgrade():
+    async def scenario(life):
+        await life.settled()
+        steps, watch = started(life, "patch-etcd", "upgrade"), Watch(life)
+        await life.wish(at("v1.34.9"))
+        watch.stop()
+        assert steps[:4] == [*(f"m{n}: update etcd to 3.5.27-0" for n in (1, 2, 3)), "m1: upgrade Kubernetes"]
+        assert {etcd_version(life.machine(name)) for name in HOSTS[:3]} == {(3, 6, 5)}
+        assert (watch.most, watch.silent) == (1, 0)
+        assert "shutdown-delay-duration" in life.kube.cluster_configuration
+
+    live(at("v1.33.4"), scenario)
+
+
+@pytest.mark.parametrize(("start", "wanted", "needed"), [("v1.33.4", "v1.34.1", "3.5.26"), ("v1.34.9", "v1.37.1", "3.6.11")])
+def test_without_the_late_patch_no_host_is_updated(start, wanted, needed):
+    async def scenario(life):
+        await life.settled()
+        life.work()
+        life.sim.wish(at(wanted, "m1"))
+        report = await life.until(lambda r: r.blocked)
+        (problem,) = report.problems
+        assert problem.reason == Reason.UPGRADE_NOT_SUPPORTED
+        assert f"needs every member at {needed} or newer" in problem.message
+        assert f"registry.k8s.io/etcd:{needed}-0" in problem.remedy
+        assert not {"update", "kubeadm-upgrade", "etcd-patch"} & set(life.work()["m1"])
+        await life.wish(at(start, "m1"))
+
+    live(at(start, "m1"), scenario)
+
+
+@pytest.mark.parametrize(
+    ("start", "more"), [("v1.33.5", {}), ("v1.33.4", {"kubeadm": {"cluster": {"etcd": {"local": {"imageTag": "3.5.21-0"}}}}})]
+)
+def test_a_member_that_has_the_patch_or_keeps_its_version_needs_none(start, more):
+    async def scenario(life):
+        await life.settled()
+        life.world.ledger.violate = lambda _time, text: None if more and "etcd 3.6" in text else pytest.fail(text)  # the model pins no tag
+        await life.wish(at("v1.34.1", "m1", **more))
+        assert "etcd-patch" not in life.work()["m1"]
+
+    live(at(start, "m1", **more), scenario)
+
+
+def test_progress_counts_the_steps_of_all_minor_versions():
+    async def scenario(life):
+        await life.settled()
+        patches, shown = started(life, "patch-etcd"), []
+        life.each.append(lambda r: shown.append(r.step) if r.step and r.step.phase == "rollout" and r.step.unit else None)
+        report = await life.wish(at("v1.37.9"))
+        assert {step.total for step in shown} == {3 + 3 + 4 + 4}
+        assert [step.done for step in shown] == sorted(step.done for step in shown)
+        assert {step.done for step in shown} >= set(range(14))
+        assert all(step.seconds_left for step in shown if 0 < step.done < 14)
+        assert re.fullmatch(r"updating hosts 1/14 steps, about \d+ min left", str(next(step for step in shown if step.done == 1)))
+        assert [text.rpartition(" ")[2] for text in patches] == ["3.5.27-0"] * 3 + ["3.6.11-0"] * 3
+        assert report.view.state.upgrade_start == ""
+
+    live(at("v1.33.4"), scenario)
+
+
+def test_the_next_host_gets_its_parts_while_one_is_updated():
+    async def scenario(life):
+        await life.settled()
+        prepared = set()
+        life.each.append(
+            lambda r: prepared.update(h.name for h in r.view.desired if h.done("prepare-update") and h.name in r.view.updates.outdated)
+        )
+        await life.wish(at("v1.35.9"))
+        assert prepared == {"m2", "m3", "w1"}
+        assert all(steps.count("fetch-parts") == 1 for name, steps in life.work().items() if name != "m1")
+
+    live(at("v1.34.9"), scenario)
+
+
+def test_clients_of_an_earlier_release_reconnect_with_the_next_update_and_not_before():
+    async def scenario(life):
+        await life.settled()
+        await life.sim.operators[-1].engine._state_store.update(lambda state: replace(state, balanced=False))
+        await life.sim.operators[-1].kill()
+        life.work()
+        life.begin()
+        await life.settled()
+        assert life.work() == {}
+        steps = started(life, "reconnect", "configure")
+        await life.wish(at("v1.34.9", kubeadm={"kubelet": {"maxPods": 50}}))
+        assert [step.partition(": ")[0] for step in steps[:4]] == ["m2", "m3", "w1", "m1"]
+        await life.wish(at("v1.34.9"))
+        assert not any("reconnect" in work for work in life.work().values())
+
+    live(at("v1.34.9"), scenario)
+
+
+def test_a_host_that_is_removed_stops_its_api_server_before_its_member_goes():
+    async def scenario(life):
+        await life.settled()
+        await life.wish(at("v1.34.9", "m1", "m2", "w1"))
+        started_jobs = [(key[0].partition("/")[0], key[1]) for key in life.world.ledger.starts]
+        assert started_jobs.index(("m3", "leave")) < started_jobs.index(("m1", "etcd-member"))
+
+    live(at("v1.34.9"), scenario)
+
+
+@pytest.mark.thorough
+def test_a_crash_at_any_effect_of_an_upgrade_with_the_patch_ends_the_same():
+    before, after = at("v1.33.4", "m1", "m2", "m3"), at("v1.34.9", "m1", "m2", "m3")
+    _, runs = scenarios.crashes(lambda crash_at: scenarios.edit(before, after, 1, crash_at), scenarios.one_side())
+    assert {"etcd-patch", "prepare-update"} <= {step for run in runs for step in re.findall(r"[a-z-]+", run.name)}
+    assert [str(run) for run in runs if run.problems] == []
