@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sealcluster.controller.argocd import ArgoCDRegistrar
 from sealcluster.controller.finalizer import Body
@@ -52,7 +54,7 @@ class Manager:
             return
         if known is not None and replaced and _created(known) > _created(body):
             return
-        self._objects[key] = body
+        body = self._objects[key] = _compact(body)
         if shard_of(str(meta["uid"])) in self._shards:
             self._reconcile(key, body)
         elif replaced:
@@ -147,3 +149,12 @@ class Manager:
 
 def _created(body: Body) -> str:
     return str(body["metadata"].get("creationTimestamp") or "")
+
+
+def _compact(value: Any) -> Any:
+    """A copy that shares its field names and plain words with all other objects in memory."""
+    if isinstance(value, Mapping):
+        return {sys.intern(name): _compact(child) for name, child in value.items()}
+    if isinstance(value, list):
+        return [_compact(child) for child in value]
+    return sys.intern(value) if isinstance(value, str) and value.isalpha() else value

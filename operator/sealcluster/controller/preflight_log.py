@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import sys
 from collections.abc import Iterable
 
 from sealcluster.core.errors import SealError
@@ -66,4 +67,4 @@ class PreflightLog:
 
 
 def _results(checks: Iterable[Check]) -> frozenset[tuple[str, str, bool]]:
-    return frozenset((check.host, check.id, check.ok) for check in checks)
+    return frozenset((sys.intern(check.host), sys.intern(check.id), check.ok) for check in checks)
