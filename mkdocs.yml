@@ -27,6 +27,7 @@ nav:
   - Quickstart: quickstart.md
   - Concepts: concepts.md
   - Coming from sealos: from-sealos.md
+  - Take over a running cluster: adoption.md
 - Install:
   - Releases: releases.md
   - The operator: operator.md

@@ -15,6 +15,8 @@ GROUPS = {
     "gitops": "argocd argocd_offline argocd_pack",
     "unnoticed": "unnoticed_upgrade",
     "upgrades": "upgrade lab_images_upgrade",
+    "adoption": "adoption",
+    "conversion": "conversion",
     "old-versions": "old_versions",
     "renewal": "certificate_renewal",
 }

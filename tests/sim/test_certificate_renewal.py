@@ -126,7 +126,7 @@ def renewal(seed, crash_at, side):
         new = lambda _: min(start for start, _ in certificates(sim).values()) >= before  # noqa: E731 - a condition for run_until
         await sim.run_until(lambda r: r.ready and new(r), scenarios.PATIENCE, crash_at, side)
 
-    return scenarios._run(seed, cluster("m1", "m2", "m3", certificates={"validity": "7h"}), scenario, tested=1)
+    return scenarios.outcome_of(seed, cluster("m1", "m2", "m3", certificates={"validity": "7h"}), scenario, tested=1)
 
 
 @pytest.mark.thorough

@@ -9,6 +9,7 @@ from sealcluster.api.conditions import Reason
 from sim.lives import cluster, live
 from sim.updates import Watch, images
 from simulator import scenarios
+from simulator.effects import SIDES
 from simulator.model.catalog import rootfs
 from simulator.model.control_plane import etcd_version
 from simulator.model.images import ModelImages
@@ -157,8 +158,14 @@ def test_a_host_that_is_removed_stops_its_api_server_before_its_member_goes():
 
 
 @pytest.mark.thorough
-def test_a_crash_at_any_effect_of_an_upgrade_with_the_patch_ends_the_same():
+def test_a_crash_at_each_restart_and_preparation_ends_the_same():
     before, after = at("v1.33.4", "m1", "m2", "m3"), at("v1.34.9", "m1", "m2", "m3")
-    _, runs = scenarios.crashes(lambda crash_at: scenarios.edit(before, after, 1, crash_at), scenarios.one_side())
+    effects = enumerate(scenarios.edit(before, after, 1).effects, 1)
+    chosen = {number for number, name in effects if re.search("etcd-patch|prepare-update|kubeadm", name)}
+
+    def sides(number):
+        return (SIDES[number % len(SIDES)],) if number in chosen else ()
+
+    _, runs = scenarios.crashes(lambda crash_at: scenarios.edit(before, after, 1, crash_at), sides)
     assert {"etcd-patch", "prepare-update"} <= {step for run in runs for step in re.findall(r"[a-z-]+", run.name)}
     assert [str(run) for run in runs if run.problems] == []

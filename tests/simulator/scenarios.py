@@ -62,7 +62,7 @@ def ready(report: Report) -> bool:
 
 def create(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
     """Create a cluster. The first operator dies at effect `crash_at`. At the end, a new operator must find nothing to do."""
-    return _run(seed, spec, lambda sim: sim.run_until(ready, PATIENCE, crash_at, side))
+    return outcome_of(seed, spec, lambda sim: sim.run_until(ready, PATIENCE, crash_at, side))
 
 
 def edit(
@@ -88,7 +88,7 @@ def edit(
         sim.wish(after)
         await sim.run_until(lambda r: r.ready and not r.view.leaving, PATIENCE, crash_at, side)
 
-    return _run(seed, created or before, scenario, tested=1)
+    return outcome_of(seed, created or before, scenario, tested=1)
 
 
 def delete(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -100,7 +100,7 @@ def delete(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = 
         sim.wish(spec, deleting=True)
         await sim.run_until(lambda _report: False, PATIENCE, crash_at, side)
 
-    return _run(seed, spec, scenario, tested=1)
+    return outcome_of(seed, spec, scenario, tested=1)
 
 
 def restore(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -114,7 +114,7 @@ def restore(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str =
         sim.wish(spec, annotations={RESTORE_ANNOTATION: request})
         await sim.run_until(lambda r: r.ready and r.view.state.restore.request == request, PATIENCE, crash_at, side)
 
-    return _run(seed, spec, scenario, tested=1)
+    return outcome_of(seed, spec, scenario, tested=1)
 
 
 def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -126,7 +126,7 @@ def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0,
         sim.wish(spec, annotations={ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"})
         await sim.run_until(lambda r: r.ready and _authorities_replaced(sim), PATIENCE, crash_at, side)
 
-    return _run(seed, spec, scenario, tested=1)
+    return outcome_of(seed, spec, scenario, tested=1)
 
 
 def rotate_encryption_key(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -138,7 +138,7 @@ def rotate_encryption_key(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 
         sim.wish(spec, annotations={ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"})
         await sim.run_until(lambda r: r.ready and r.view.state.encryption == EncryptionRecord("1"), PATIENCE, crash_at, side)
 
-    return _run(seed, spec, scenario, tested=1)
+    return outcome_of(seed, spec, scenario, tested=1)
 
 
 def _authorities_replaced(sim: Simulation) -> bool:
@@ -165,7 +165,7 @@ def take_back(before: SealClusterSpec, after: SealClusterSpec, seed: int, crash_
         sim.wish(before, annotations={RESTORE_ANNOTATION: f"{first.name}/{revision}"})
         await sim.run_until(lambda r: r.ready and r.view.state.version == version, PATIENCE, crash_at, side)
 
-    return _run(seed, before, scenario, tested=1)
+    return outcome_of(seed, before, scenario, tested=1)
 
 
 def back_up(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -180,7 +180,7 @@ def back_up(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str =
         sim.wish(spec, annotations={SNAPSHOT_ANNOTATION: "again"})
         await sim.run_until(lambda r: r.ready and request_served(r.view) and _backed_up(sim)(r), PATIENCE, crash_at, side)
 
-    return _run(seed, spec, scenario, tested=1)
+    return outcome_of(seed, spec, scenario, tested=1)
 
 
 def _backed_up(sim: Simulation) -> Callable[[Report], bool]:
@@ -204,7 +204,7 @@ def rebuild(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str =
         await lose_control_plane(sim)
         await sim.run_until(ready, PATIENCE, crash_at, side)
 
-    return _run(seed, spec, scenario, tested=1)
+    return outcome_of(seed, spec, scenario, tested=1)
 
 
 async def lose_control_plane(sim: Simulation) -> None:
@@ -244,7 +244,7 @@ def lose_quorum(sim: Simulation) -> None:
         sim.world.machine(str(host.name)).files.remove(ETCD_DATA)
 
 
-def _run(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation], Awaitable[object]], tested: int = 0) -> Outcome:
+def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation], Awaitable[object]], tested: int = 0) -> Outcome:
     """Run a scenario in a new world. `tested`: index of the operator whose effects the outcome lists."""
     outcome = Outcome(seed)
 

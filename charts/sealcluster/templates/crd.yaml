@@ -42,9 +42,14 @@ spec:
           spec:
             description: Desired state of the cluster.
             properties:
+              adopt:
+                type: boolean
+                description: 'Whether the hosts run a cluster that kubeadm or sealos has made. Without images, SealCluster
+                  installs nothing: it watches the cluster, takes snapshots and backups, renews certificates and removes hosts.
+                  With a built-in image, it converts one host after another. `sealcluster adopt` prints such a spec.'
               images:
                 description: Cluster images, applied in this order. Exactly one of them holds the root file system with Kubernetes.
-                  If you replace that one by a newer version, the cluster is upgraded.
+                  If you replace that one by a newer version, the cluster is upgraded. Required, except with adopt.
                 items:
                   description: 'Cluster image: a root file system with Kubernetes, a patch of the root file system, or an
                     application.'
@@ -113,7 +118,6 @@ spec:
                   - message: recipe is only for the built-in images kubernetes:vX.Y.Z and flannel:vX.Y.Z
                     rule: '!has(self.recipe) || self.ref.startsWith(''kubernetes:v'') || self.ref.startsWith(''flannel:v'')'
                 maxItems: 64
-                minItems: 1
                 type: array
               pullSecretRefs:
                 description: Secrets of type kubernetes.io/dockerconfigjson with credentials for the registries of the images.
@@ -1088,7 +1092,8 @@ spec:
                 default: {}
               deletionPolicy:
                 description: 'What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all
-                  hosts are cleaned. Default: Retain.'
+                  hosts are cleaned. With adopt, the cluster always keeps running: until its conversion, Reset undoes the
+                  adoption. Default: Retain.'
                 enum:
                 - Retain
                 - Reset
@@ -1100,7 +1105,6 @@ spec:
                 type: boolean
             required:
             - hosts
-            - images
             type: object
             x-kubernetes-validations:
             - fieldPath: .hosts
@@ -1114,8 +1118,11 @@ spec:
                 || ''master'' in h.roles)).size() * 2 < self.hosts.filter(h, (''control-plane'' in h.roles || ''master'' in
                 h.roles)).size()'
             - fieldPath: .images
+              message: needs at least one image, such as kubernetes:v1.34.4
+              rule: (has(self.images) && self.images.size() > 0) || (has(self.adopt) && self.adopt)
+            - fieldPath: .images
               message: 'uses a name twice: give each image its own name'
-              rule: self.images.all(i, self.images.exists_one(j, j.name == i.name))
+              rule: '!has(self.images) || self.images.all(i, self.images.exists_one(j, j.name == i.name))'
             - fieldPath: .network.serviceSubnet
               message: 'overlaps network.podSubnet: choose networks that do not overlap'
               rule: '!isCIDR(self.network.podSubnet) || !isCIDR(self.network.serviceSubnet) || !(cidr(self.network.podSubnet).containsIP(cidr(self.network.serviceSubnet).ip())

@@ -85,6 +85,7 @@ class Reason(StrEnum):
     HOST_IDENTITY_CHANGED = "HostIdentityChanged"
     DISK_FULL = "DiskFull"
     LEFTOVERS_FOUND = "LeftoversFound"
+    ADOPTION_REFUSED = "AdoptionRefused"
     ARCH_MISMATCH = "ArchMismatch"
     CHECK_SCRIPT_FAILED = "CheckScriptFailed"
 

@@ -55,7 +55,13 @@ class SealClusterSpec(ApiModel):
             field="hosts",
         ),
         Rule(
-            cel="self.images.all(i, self.images.exists_one(j, j.name == i.name))",
+            cel="(has(self.images) && self.images.size() > 0) || (has(self.adopt) && self.adopt)",
+            holds=lambda spec: bool(spec.images or spec.adopt),
+            message="needs at least one image, such as kubernetes:v1.34.4",
+            field="images",
+        ),
+        Rule(
+            cel="!has(self.images) || self.images.all(i, self.images.exists_one(j, j.name == i.name))",
             holds=lambda spec: unique(image.name for image in spec.images),
             message="uses a name twice: give each image its own name",
             field="images",
@@ -72,9 +78,14 @@ class SealClusterSpec(ApiModel):
         _vip_rule("serviceSubnet", "service_subnet"),
     )
 
-    images: Annotated[tuple[ClusterImage, ...], Field(min_length=1, max_length=64)]
+    adopt: Flag | None = None
+    """Whether the hosts run a cluster that kubeadm or sealos has made. Without images, SealCluster installs nothing: it watches the cluster, takes
+    snapshots and backups, renews certificates and removes hosts. With a built-in image, it converts one host after another. `sealcluster adopt`
+    prints such a spec."""
+
+    images: Annotated[tuple[ClusterImage, ...], Field(max_length=64)] = ()
     """Cluster images, applied in this order. Exactly one of them holds the root file system with Kubernetes. If you replace that one by a
-    newer version, the cluster is upgraded."""
+    newer version, the cluster is upgraded. Required, except with adopt."""
 
     pull_secret_refs: Annotated[tuple[SecretRef, ...], Field(max_length=16)] = ()
     """Secrets of type kubernetes.io/dockerconfigjson with credentials for the registries of the images."""
@@ -115,7 +126,8 @@ class SealClusterSpec(ApiModel):
     """How hosts are drained, updated and removed from the cluster."""
 
     deletion_policy: DeletionPolicy = DeletionPolicy.RETAIN
-    """What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all hosts are cleaned."""
+    """What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all hosts are cleaned. With adopt,
+    the cluster always keeps running: until its conversion, Reset undoes the adoption."""
 
     paused: Flag = False
     """Whether to stop all changes to the cluster, including its deletion."""

@@ -16,6 +16,7 @@ from sealcluster.cli.typer_support import Command, flatten_options
 COMMANDS = {
     "run": "Create a cluster, or add images and hosts to it.",
     "apply": "Bring a cluster to the state in a manifest.",
+    "adopt": "Take over a cluster of kubeadm or sealos.",
     "validate": "Check a manifest without any connection.",
     "plan": "Show what SealCluster would do on each host.",
     "preflight": "Run every check on every host.",

@@ -76,7 +76,8 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions, annota
             raise typer.Exit(errors.BLOCKED)
         context.environment.run(records.management.purge())
         records.remove()
-    print_message(f"{cluster.name} is deleted: its hosts are clean, its records are removed")
+    hosts = "the cluster runs on without SealCluster" if report.view.adopted else "its hosts are clean"
+    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed")
 
 
 def generation(cluster: SealCluster | None) -> int:

@@ -60,5 +60,7 @@ def _request(record: ImageRecord | None, name: str, ref: str, arch: str, new: Or
 def _means_docker_hub(state: StateRecord, record: ImageRecord | None, ref: str) -> bool:
     """True if the cluster has pulled this repository under its short name. Its other tags then come from there too."""
     if record is None:
-        return state.init.initialized and not state.images  # made by a release that recorded no images, and had none built in
+        return (
+            state.init.initialized and not state.images and not state.adopted
+        )  # made by a release that recorded no images, and had none built in
     return not record.recipe and record.ref.partition(":")[0] == ref.partition(":")[0]

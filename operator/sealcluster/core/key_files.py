@@ -20,6 +20,8 @@ _STEMS = (*IN_USE.values(), *SUCCESSORS.values())
 SIGNING_FILES = (*(f"{stem}.crt" for stem in _STEMS), SERVICE_ACCOUNT_FILES[1])
 OBSERVED_FILES = (ENCRYPTION_FILE, *SIGNING_FILES)
 """Files whose digests tell which keys a host has."""
+OWN_FILES = (*(f"{stem}.{kind}" for stem in IN_USE.values() for kind in ("crt", "key")), *SERVICE_ACCOUNT_FILES)
+"""Those that every cluster has whose authorities are not external."""
 KEY_FILES = (*OBSERVED_FILES, *(f"{stem}.key" for stem in _STEMS), SERVICE_ACCOUNT_FILES[0])
 
 

@@ -60,6 +60,8 @@ class InventoryEntry(Record):
     """Commands of the image's clean scripts, so that cleaning does not need the image."""
     clean_env: Mapping[str, str] = field(default_factory=dict)
     """Environment of the clean scripts, without secrets."""
+    foreign: bool = False
+    """True while the host runs what another tool has installed."""
 
     @property
     def drained_for_update(self) -> bool:
@@ -236,6 +238,10 @@ class StateRecord(Record):
     balanced: bool = False
     """True if every kubelet and kube-proxy has left the control-plane host through which its host joined. Recorded like `hardened`. In clusters of
     earlier releases, they do that at the start of the next update."""
+    adopted: bool = False
+    """True if another tool has made the cluster. Recorded before the first host is claimed."""
+    converted: bool = False
+    """True from the start of an adopted cluster's conversion to a built-in image. Until then, nothing is installed or cleaned there."""
     upgrade_start: str = ""
     """Kubernetes version from which the upgrade over several minor versions began; empty at all other times."""
     pki_created: bool = False

@@ -76,6 +76,7 @@ class Updates:
             entry = host.facts.journal.get(SETTINGS)
             # A restore has replaced the static pods, and with them the settings.
             lost = RETURNED in host.facts.journal and not host.facts.after(SETTINGS, RETURNED)
+            lost |= host.foreign and entry is None and bool(self.view.images)  # it has another tool's defaults
             if lost or (joined_with if entry is None else entry.digest if entry.state == "done" else "") != self.settings:
                 found.add(host.name)
         return frozenset(found)

@@ -105,6 +105,11 @@ class HostView:
         return self.entry is not None and (self.spec is None or self.entry.leaving or self.is_control_plane != self.was_control_plane)
 
     @property
+    def foreign(self) -> bool:
+        """True for an adopted host until it is converted."""
+        return self.entry is not None and self.entry.foreign
+
+    @property
     def booting(self) -> bool:
         """True while a host that is being updated does not answer because it probably reboots."""
         expected = self.entry is not None and self.entry.drained_for_update and self.unreachable_for < BOOT_TIME
@@ -354,10 +359,24 @@ class ClusterView:
         """True once a successful `kubeadm init` is on record."""
         return self.state.init.initialized
 
+    @property
+    def adopted(self) -> bool:
+        """True for a cluster that another tool has made, from before it is on record until its conversion begins."""
+        return not self.state.converted and (self.state.adopted or (bool(self.spec.adopt) and not self.state.inventory))
+
+    @property
+    def server_name(self) -> str:
+        """A name that the certificate of every API server has."""
+        return "kubernetes" if self.state.adopted else str(self.spec.endpoint.domain)
+
     # --- images ------------------------------------------------------------------------------------------------
     def images_for(self, host: HostView) -> tuple[ImageInfo, ...]:
-        """The images that this host runs or has to run; empty while unknown, and while the host waits to be updated to the spec's images."""
-        return () if host.name in self.updates.outdated else self.desired_images(host)
+        """The images that this host runs or has to run; empty while unknown, and while the host waits to be updated to the spec's images.
+
+        A foreign host that serves the registry gets their files ahead: all updates need the registry, and nothing there uses these files yet.
+        """
+        ahead = host.foreign and self.state.converted and any(h.name == host.name for h in self.registry_hosts)
+        return () if host.name in self.updates.outdated and not ahead else self.desired_images(host)
 
     def desired_images(self, host: HostView) -> tuple[ImageInfo, ...]:
         """The spec's images for this host's architecture, even if the host still runs others; empty while unknown."""

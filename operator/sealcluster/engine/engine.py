@@ -107,7 +107,7 @@ class Engine:
         await self._state_store.peek()
         await self._observer.observe_all()
         view = self._observer.view({})
-        for arch in sorted({view.arch_of(h) for h in view.hosts.values()} - {""}):
+        for arch in sorted({view.arch_of(h) for h in view.hosts.values() if view.spec.images} - {""}):
             try:
                 await self._resolver.resolve(arch)
             except SealError as error:  # an image that cannot be pulled is a problem of the plan, not its end

@@ -13,6 +13,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
+from sealcluster.core.look import Look
 from sealcluster.core.ops import PIECE, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
@@ -143,6 +144,15 @@ class Executor:
                     async with self._images.open_part(digest) as path:
                         self._pieces[digest] = await asyncio.to_thread(_cut, digest, path)
         return tuple(self._pieces[digest] for digest in digests)
+
+    async def look(self, host: str) -> Look:
+        """Look at a host of a cluster that another tool has made."""
+        async with self._observer.budgets.observe:
+            return await self._observer.port(host).look()
+
+    async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
+        """Read small files from a host of ours."""
+        return await self._observer.port(host).read_files(paths, self._state_store.state.cluster_id)
 
     async def refresh(self, host: str) -> None:
         """Observe a host now."""

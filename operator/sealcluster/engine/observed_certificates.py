@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from sealcluster.core.errors import SealError, TerminalError
@@ -43,7 +44,12 @@ def judge_certificates(observer: Observer, name: str, observation: Observation) 
     now = observer.ports.clock.now() + min(0.0, observation.facts.skew)  # one wrong clock, here or there, makes no certificate expire
     try:
         identity, policy = node_identity(view, host), certificate_policy(view)
-        observation.missing_certificates = observer.ports.certs.missing(observer.pki, identity, policy, found, now)
+        if view.adopted:  # whatever its certificates are is right, unless the spec asks for another name
+            asked = replace(identity, sans=tuple(map(str, view.spec.certificates.extra_sans))), replace(policy, endpoint=view.server_name)
+            missing = observer.ports.certs.missing(observer.pki, *asked, found, now)
+            observation.missing_certificates = tuple(name for name in missing if name == "apiserver")
+        else:
+            observation.missing_certificates = observer.ports.certs.missing(observer.pki, identity, policy, found, now)
         observation.renewals = observer.ports.certs.renewals(observer.pki, identity, policy, found)
     except SealError:  # unreadable kubeadm documents or invalid names: the phases that use them report this
         observation.missing_certificates, observation.renewals = ("all",), {}

@@ -140,9 +140,7 @@ class Observer:
         if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):
             endpoints.append(Endpoint("", str(address), port))
         assert self.pki is not None
-        return self.ports.workloads.open(
-            f"{self.desired.namespace}/{self.desired.name}", endpoints, str(self.desired.spec.endpoint.domain), self.pki
-        )
+        return self.ports.workloads.open(f"{self.desired.namespace}/{self.desired.name}", endpoints, view.server_name, self.pki)
 
     # --- observing ---------------------------------------------------------------------------------------------
     def names(self) -> tuple[str, ...]:

@@ -11,6 +11,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
+from sealcluster.phases.adopt import Adopt
 from sealcluster.rules.after_restore import wait_for_refresh
 from sealcluster.rules.disruption import admit
 
@@ -32,6 +33,8 @@ class Planner:
     def plans(self, view: ClusterView) -> dict[str, PhasePlan]:
         """The plan of every phase that takes part now, by its name."""
         phases = self._teardown if view.deleting else self._build
+        if view.adopted and not view.deleting:
+            phases = {name: phase for name, phase in phases.items() if not phase.installs and (view.initialized or name == Adopt.name)}
         if view.state.restore.running and not view.deleting:
             phases = {name: phase for name, phase in phases.items() if phase.during_restore}
         plans, self._logged = all_plans(phases, view, self._logged)

@@ -9,11 +9,13 @@ from pathlib import Path
 
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.look import Look
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, Progress
 from sealcluster.host import transfer
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
+from sealcluster.host.look import look_script, parse_look
 from sealcluster.host.scripts import Layout, nonce
 from sealcluster.ssh.channel import Clock
 from sealcluster.ssh.connection import Connection
@@ -71,6 +73,16 @@ class SshHost:
                 exit_code=output.rc,
                 output=output.stderr[-2000:],
             ) from error
+
+    async def look(self) -> Look:
+        """Describe a host of a foreign cluster; changes nothing on the host."""
+        mark, doing = nonce(), "looking at the cluster"
+        facts = await self.facts(FactsQuery(etcd=True, certificates=True))
+        output = await self._connection.execute(look_script(self._layout, mark), within=2 * FACTS_TIMEOUT, doing=doing)
+        try:
+            return parse_look(output.stdout[:FACTS_LIMIT], mark, facts)
+        except ValueError as error:
+            raise TransientError(f"{doing} on host {self._name}: {error} (exit code {output.rc})", host=self._name) from error
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start this attempt of the job, or re-attach to it, and wait until it ends."""

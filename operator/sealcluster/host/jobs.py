@@ -12,7 +12,7 @@ import time
 from dataclasses import dataclass, replace
 
 from sealcluster.core.errors import Fenced, TransientError
-from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, Value, is_repeatable, secrets_of, unit_of
+from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, ReleaseHost, Value, is_repeatable, secrets_of, unit_of
 from sealcluster.core.ports import Fence
 from sealcluster.host.operations import SHARED, JobFiles, recipe
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, sections, unclaimed
@@ -76,7 +76,7 @@ class JobAttempt:
             "job": self.directory,
             "seconds": max(1, int(self.job.timeout)),
             "keep": 48,
-            "final": isinstance(self.job.op, CleanHost),
+            "final": isinstance(self.job.op, CleanHost | ReleaseHost),
             "owned": not isinstance(self.job.op, Claim),
         }
 

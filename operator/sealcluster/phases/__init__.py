@@ -3,6 +3,7 @@
 No phase imports another. Questions that they share are in `sealcluster.rules`, shared effects in `steps`.
 """
 
+from sealcluster.phases.adopt import Adopt
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.phases.backups import StoreBackups
 from sealcluster.phases.base import Context, Executor, Phase
@@ -66,6 +67,7 @@ PHASES: tuple[Phase, ...] = (
     EtcdSnapshots(),
     StoreBackups(),
     EtcdRestore(),
+    Adopt(),
 )
 """In the order in which people expect them."""
 

@@ -32,6 +32,7 @@ class StoreBackups(Phase):
 
     name = "backups"
     title = "storing backups"
+    installs = False
     needs_texts = False
 
     def __init__(self, *, at_once: bool = False) -> None:

@@ -11,6 +11,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.status import HostState
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.facts import HostFacts, Snapshot
+from sealcluster.core.look import Look
 from sealcluster.core.ops import Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
@@ -67,6 +68,14 @@ class Executor(Protocol):
 
     async def delete_backups(self, names: Sequence[str]) -> None:
         """Delete backups from the cluster's S3 store."""
+        ...
+
+    async def look(self, host: str) -> Look:
+        """Look at a host of a cluster that another tool has made."""
+        ...
+
+    async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
+        """Read small files from a host of ours. They may be secret."""
         ...
 
     async def refresh(self, host: str) -> None:
@@ -131,6 +140,8 @@ class Phase(ABC):
     """True if its actions also run on hosts that are set aside for maintenance."""
     acts_on_leaving_hosts: ClassVar[bool] = False
     """True if its actions go on while their host leaves the cluster."""
+    installs: ClassVar[bool] = True
+    """False if it imposes nothing of ours on a host. Only such phases take part in an adopted cluster."""
     exclusive_jobs: ClassVar[frozenset[str]] = frozenset()
     """Journal steps of its jobs beside which nothing else may run on the host."""
     parallel_jobs: ClassVar[frozenset[str]] = frozenset()

@@ -72,6 +72,7 @@ class Certificates(Phase):
 
     name = "certificates"
     title = "issuing certificates"
+    installs = False
     milestone = True
     changes_nodes = True
     during_restore = True
@@ -130,7 +131,8 @@ class Certificates(Phase):
 
     def _restart_controllers(self, view: ClusterView, host: HostView) -> Action:
         assert view.pki is not None and host.facts is not None
-        kind = RESTART_ALL if rotating(view.pki) else RESTART
+        # Nobody knows when an adopted API server started, but it was not before its former certificates were issued.
+        kind = RESTART_ALL if rotating(view.pki) or view.adopted else RESTART
         why = "they still use their old certificates"
         if len(view.joined_control_plane) == 1:
             why += "; there is no other control-plane host, so nothing is scheduled for some seconds"
@@ -207,7 +209,7 @@ def outdated(view: ClusterView, host: HostView) -> tuple[str, ...]:
 def _reason_not_to_renew(view: ClusterView, host: HostView) -> str:
     """What a renewal waits for while there is time."""
     # The images may add names to the certificates, and an update replaces the kubeadm that makes the requests.
-    settled = bool(view.desired_images(host)) and host.name not in view.updates.updating
+    settled = bool(view.adopted or view.desired_images(host)) and host.name not in view.updates.updating
     if not settled and not _has_rootfs(view, host):
         return "the root file system"
     if not host.missing_certificates and host.name not in view.cluster.ready_control_plane:

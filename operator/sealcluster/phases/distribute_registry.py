@@ -19,7 +19,7 @@ from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.htpasswd import htpasswd
 from sealcluster.rules.distribute_registry import PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import PARTS_REPOSITORY, common_layers, parts_digest, parts_present, registry_serves, rootfs_ready
-from sealcluster.rules.environment import REGISTRY_USER, host_env
+from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.host_removal import PATIENCE
 from sealcluster.rules.names import running_job
 
@@ -45,9 +45,7 @@ class DistributeRegistry(Phase):
         for host in view.registry_hosts:
             if not host.done(CLAIMED) or not view.desired_images(host):
                 continue
-            outdated = (
-                host.name in view.updates.outdated
-            )  # it serves with its old files, and gets the new images before any host is updated
+            outdated = not view.images_for(host)  # it serves with its old files, and gets the new images before any host is updated
             if self._send_early(view, host):
                 actions.append(Action(self.name, SEND, host.name, "the registry will need them", parallel=UPLOAD_QUEUE, upload=True))
             if not outdated and not rootfs_ready(view, host):
@@ -108,7 +106,8 @@ class DistributeRegistry(Phase):
             data=env.get("registryData", "/var/lib/registry"),
             tree=paths.registry_tree(view.name),
             htpasswd_path=f"{root}/etc/registry_htpasswd",
-            htpasswd=htpasswd(REGISTRY_USER, view.registry_password),
+            htpasswd=htpasswd(registry_user(view), view.registry_password),
+            former_htpasswd=f"{env.get('registryConfig', '/etc/registry')}/registry_htpasswd" if view.state.adopted else "",
         )
         identity = _registry_digest(view, host)
         if not running_job(host, REGISTRY_JOB):  # an earlier operator's script still runs: wait for it, and change nothing beneath it

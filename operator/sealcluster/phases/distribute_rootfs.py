@@ -34,7 +34,7 @@ from sealcluster.rules.distribute_rootfs import (
     rootfs_digest,
     rootfs_ready,
 )
-from sealcluster.rules.environment import REGISTRY_USER
+from sealcluster.rules.environment import registry_user
 from sealcluster.rules.firewall import after_opening
 from sealcluster.rules.kubernetes_versions import kubeadm_parts, next_intermediate
 from sealcluster.rules.rollout_turns import next_in_line
@@ -174,7 +174,7 @@ def _preparation(view: ClusterView, host: HostView) -> Job:
 def _fetch_job(view: ClusterView, host: HostView, parts: tuple[str, ...]) -> Job:
     assert view.registry is not None
     server = f"{view.registry.node_ip}:{view.spec.registry.port}"
-    op = FetchParts(server, PARTS_REPOSITORY, parts, REGISTRY_USER, view.registry_password)
+    op = FetchParts(server, PARTS_REPOSITORY, parts, registry_user(view), view.registry_password)
     return Job(FETCH_JOB, parts_digest(view, host), op, timeout=1200)
 
 

@@ -110,6 +110,7 @@ class EtcdRestore(Phase):
 
     name = ETCD_RESTORE
     title = "restoring etcd"
+    installs = False
     milestone = True
     stall_reason = Reason.RESTORE_FAILED
     changes_nodes = True
@@ -181,7 +182,7 @@ def _refused(view: ClusterView, why: str, remedy: str) -> Problem:
 
 def _before_begin(view: ClusterView, request: str) -> str:
     no_images = view.problems or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
-    if not (view.state.restore.running or view.images or no_images):
+    if not (view.state.restore.running or view.images or not view.spec.images or no_images):
         return "the cluster images"  # they tell whether the control plane returns to an earlier version
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
         return "the data of the running restore to be in place"

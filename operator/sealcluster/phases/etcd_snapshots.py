@@ -46,6 +46,7 @@ class EtcdSnapshots(Phase):
 
     name = ETCD_SNAPSHOTS
     title = "taking snapshots of etcd"
+    installs = False
     needs_texts = False
     needs_records = False
     parallel_jobs = SNAPSHOT_JOBS

@@ -17,6 +17,7 @@ class Kubeconfig(Phase):
 
     name = "kubeconfig"
     title = "publishing the kubeconfig"
+    installs = False
     needs_texts = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -43,7 +44,7 @@ class Kubeconfig(Phase):
             view.name,
             own_address(view) or view.leader.address,
             int(view.spec.endpoint.port),
-            str(view.spec.endpoint.domain),
+            view.server_name,
             certificate_policy(view),
             context.clock.now(),
         )

@@ -15,6 +15,7 @@ from sealcluster.core.ops import ConnectKubelet, Job, PutFiles
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
+from sealcluster.rules.conversion import prepared
 from sealcluster.rules.load_balancer import (
     EXTERNAL,
     MANIFESTS,
@@ -44,7 +45,7 @@ class LoadBalancer(Phase):
         """Joined workers whose files differ, and those whose load balancer does not answer yet. Needs no images once the files exist."""
         actions, problems = [], []
         done = 0
-        workers = [h for h in view.workers if view.joined(h) and balancer_known(view, h)]
+        workers = [h for h in view.workers if view.joined(h) and balancer_known(view, h) and prepared(h)]
         if not view.joined_control_plane:
             return PhasePlan(total=len(view.workers))
         for host in workers:

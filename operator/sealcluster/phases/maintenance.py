@@ -23,6 +23,7 @@ class Maintenance(Phase):
 
     name = "maintenance"
     title = "setting hosts aside"
+    installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True
     acts_in_maintenance = True

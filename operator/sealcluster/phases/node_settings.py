@@ -21,6 +21,7 @@ class NodeSettings(Phase):
 
     name = "node-settings"
     title = "updating labels and taints"
+    installs = False
     changes_nodes = True
 
     def plan(self, view: ClusterView) -> PhasePlan:

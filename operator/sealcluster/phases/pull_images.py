@@ -19,9 +19,12 @@ class PullImages(Phase):
     needs_texts = False
     milestone = True
     during_restore = True
+    installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """One action for each architecture that is not resolved yet."""
+        if not view.spec.images:
+            return PhasePlan()
         needed = sorted({view.arch_of(h) for h in view.desired} & set(ARCHITECTURES))
         actions = tuple(pull_action(arch) for arch in needed if arch not in view.images)
         return PhasePlan(actions, done=len(needed) - len(actions), total=max(len(needed), 1))

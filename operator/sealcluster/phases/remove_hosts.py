@@ -41,7 +41,7 @@ from sealcluster.rules.host_removal import (
 )
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.names import API_SERVER, JOIN_CONTROL_PLANE, running_job
-from sealcluster.rules.removal_guards import Guard, no_longer_used, replacement_joined
+from sealcluster.rules.removal_guards import Guard, no_longer_used, reason_to_stay, replacement_joined
 
 BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
 REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS)
@@ -74,6 +74,7 @@ class RemoveHosts(Phase):
 
     name = "remove-hosts"
     title = "removing hosts"
+    installs = False
     milestone = True
     changes_nodes = True
     acts_on_leaving_hosts = True
@@ -115,6 +116,7 @@ class RemoveHosts(Phase):
                 )
             )
         deleted = [h for h in view.desired if (_without_node(h) or h.node_replaced) and view.joined(h)]
+        deleted = [] if view.adopted else deleted  # they could not join again
         if deleted:
             self._rejoin(view, deleted, actions, problems)
         return PhasePlan(tuple(actions), tuple(problems), done=0, total=len(view.leaving) + len(deleted))
@@ -171,6 +173,9 @@ class RemoveHosts(Phase):
 
     def _next(self, view: ClusterView, host: HostView, *, gone: bool) -> Step:
         assert host.entry is not None
+        if refusal := "" if gone else reason_to_stay(view, host):
+            remedy = "put its entry in spec.hosts back as it was"
+            return Step(problem=Problem(Reason.ADOPTION_REFUSED, f"{host.name} is not reset: {refusal}", host.name, self.name, remedy))
         blind = self._blind(view, host)
         if blind:
             return Step(CLEAN if host.entry.leaving else BEGIN, blind)
@@ -187,7 +192,7 @@ class RemoveHosts(Phase):
             return self._remove_member(view)
         if view.node(host) is not None:
             return Step(DELETE_NODE)
-        problem = None if gone else not_clean(host, self.name)
+        problem = None if gone else not_clean(view, host, self.name)
         job = "" if gone else running_job(host)
         return Step(RELEASE, f"its job {job} to end" if job else "", problem=problem)
 

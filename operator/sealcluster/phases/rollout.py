@@ -96,6 +96,7 @@ class Rollout(Phase):
 
     name = "rollout"
     title = "updating hosts"
+    installs = False  # without images and new settings, it only takes hosts back from maintenance
     milestone = True
     host_state = HostState.UPDATING
     stall_reason = Reason.NODES_NOT_READY
@@ -105,7 +106,7 @@ class Rollout(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """The next step of each host whose update has begun, then the hosts that wait for theirs."""
         joined = [h for h in view.desired if view.joined(h) and h.facts is not None and not h.maintenance]
-        if not view.initialized or not view.images:
+        if not view.initialized or (view.spec.images and not view.images):
             return PhasePlan(total=len(joined))
         waiting = sorted((h for h in joined if waits_for_update(view, h)), key=lambda h: update_order(view, h))
         begun = [h for h in joined if update_begun(view, h)]

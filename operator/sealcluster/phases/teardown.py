@@ -6,6 +6,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
+from sealcluster.rules.conversion import reset_refused
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
 from sealcluster.rules.names import running_job
 
@@ -24,6 +25,8 @@ class Teardown(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Each host by itself: a problem holds up only its own host."""
+        if view.spec.adopt and not view.adopted:
+            return PhasePlan(problems=(reset_refused(self.name),), total=len(view.hosts))
         actions: list[Action] = []
         problems: list[Problem] = []
         hosts = [h for h in view.hosts.values() if h.entry is not None]
@@ -35,7 +38,7 @@ class Teardown(Phase):
                 else:
                     problems.append(lost(view, host, self.name))
             elif host.facts is not None:
-                problem = None if ours(view, host) else not_clean(host, self.name)
+                problem = None if ours(view, host) else not_clean(view, host, self.name)
                 if problem is not None:
                     problems.append(problem)
                 else:

@@ -108,6 +108,10 @@ class Certificates:
         """notAfter in seconds since the epoch."""
         return read_certificate(pem, "to check its expiry").not_after.timestamp()
 
+    def verify(self, pki: PKI) -> None:
+        """Raises TerminalError if these authorities and keys cannot be used."""
+        _loaded(pki)
+
     def ca_hash(self, pki: PKI) -> str:
         """``sha256:<hex>`` of the public key of the CA that clients trust."""
         return discovery_hash(in_use(pki.ca)[0])

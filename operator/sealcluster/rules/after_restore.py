@@ -32,6 +32,8 @@ class Refresh(NamedTuple):
 
 def pending_after_restore(view: ClusterView) -> tuple[str, ...]:
     """What the running restore takes back. After a return to an earlier version, the update configures every host."""
+    if view.adopted:  # kubeadm's configuration is not ours
+        return (Pending.NODES,)
     configuration = (Pending.VERSION,) if view.state.restore.version else (Pending.VERSION, Pending.SETTINGS, Pending.ADDONS)
     secrets = (Pending.SECRETS,) if view.state.encryption.request else ()
     return (*configuration, Pending.NODES, *secrets)

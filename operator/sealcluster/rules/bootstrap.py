@@ -33,6 +33,7 @@ def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = F
         joined=joined,
         hardened=joined and view.state.hardened,
         ports=reserved_ports(view),
+        foreign=host.foreign,
     )
     return Job(name, revision.script(name), op, timeout=900)
 

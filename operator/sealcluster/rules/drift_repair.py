@@ -64,7 +64,7 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
         block = hosts_block(hosts_entries(view, host)) if entries_known(view, host) else ""
         if block and (host.facts.hosts_block != block or host.facts.hosts_overridden) and host.done(HOSTS_JOB, digest(block)):
             found.append(Drift(host.name, "our entries in /etc/hosts are changed"))
-    return tuple(found)
+    return tuple(each._replace(outcome=KEPT) for each in found) if view.adopted else tuple(found)
 
 
 def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:

@@ -12,7 +12,10 @@ from sealcluster.core.view import ClusterView, HostView
 RESERVED_PREFIX = "SEALOS_SYS_"
 """Prefix of variables that only images and we set. Values in the cluster's and the hosts' `env` are ignored."""
 
-REGISTRY_USER = "admin"
+
+def registry_user(view: ClusterView) -> str:
+    """Our user of the cluster's registry. In an adopted cluster, sealos' hosts go on as admin, with another password."""
+    return "sealcluster" if view.state.adopted else "admin"
 
 
 def host_env(view: ClusterView, host: HostView) -> dict[str, str]:
@@ -60,7 +63,7 @@ def _system_env(view: ClusterView, host: HostView) -> dict[str, str]:
         "SEALOS_SYS_RUN_MODE": ",".join(SEALOS_ROLES[role] for role in host.roles),
         "registryDomain": str(view.spec.registry.domain),
         "registryPort": str(view.spec.registry.port),
-        "registryUsername": REGISTRY_USER,
+        "registryUsername": registry_user(view),
         "defaultVIP": str(view.spec.endpoint.vip),
     }
     if view.registry_password:

@@ -18,6 +18,8 @@ ETCD_JOBS = (INITIALIZED, JOINED, ETCD_JOB)
 PATIENCE = 3
 """Failed observations in a row after which a host that must be removed counts as lost, not as rebooting."""
 
+NOT_CLEANED = "network interfaces and rules"
+"""Last line of what `ReleaseHost` leaves."""
 SHOWN = 10
 """Differences of a cleaned host that a message lists. The log has more."""
 
@@ -114,7 +116,12 @@ def differences(view: ClusterView) -> dict[str, str]:
     found = {}
     for name, lines in view.differences.items():
         more = f" and {len(lines) - SHOWN} more" if len(lines) > SHOWN else ""
-        found[name] = f"{name} is clean. These differ from before it was claimed and were left alone: {', '.join(lines[:SHOWN])}{more}"
+        state = (
+            "was reset, but not cleaned. These stay"
+            if lines[-1:] == (NOT_CLEANED,)
+            else "is clean. These differ from before it was claimed and were left alone"
+        )
+        found[name] = f"{name} {state}: {', '.join(lines[:SHOWN])}{more}"
     return found
 
 
@@ -148,9 +155,9 @@ def give_up(view: ClusterView, host: HostView) -> str:
     return f"bring {host.name} back or, if it is lost for good, remove it from spec.hosts: {remove} && {acknowledge(view, host)}"
 
 
-def not_clean(host: HostView, phase: str) -> Problem | None:
+def not_clean(view: ClusterView, host: HostView, phase: str) -> Problem | None:
     """The problem of a cleaned host on which something is left; None if nothing is, or if it belongs to another cluster now."""
-    if host.facts is None or host.facts.owner is not None or replaced(host) or not host.facts.leftovers:
+    if view.adopted or host.foreign or host.facts is None or host.facts.owner is not None or replaced(host) or not host.facts.leftovers:
         return None
     left = ", ".join(host.facts.leftovers[:5])
     return Problem("HostNotClean", f"{host.name} is not clean: {left}", host.name, phase, "remove what is named; the host is then released")

@@ -14,7 +14,7 @@ INIT_JOB = INITIALIZED
 
 def static_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """Files that the API server mounts. Without them, it does not start."""
-    rootfs = view.rootfs_for(host)
+    rootfs = view.rootfs if host.foreign else view.rootfs_for(host)
     policy = rootfs.small_files.get(AUDIT_POLICY) if rootfs else None
     policy = policy or (DEFAULT_AUDIT_POLICY if view.state.hardened else None)
     audit = (File(AUDIT_POLICY_PATH, policy.encode(), 0o600),) if policy else ()

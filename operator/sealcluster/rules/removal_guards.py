@@ -62,3 +62,16 @@ def no_longer_used(view: ClusterView, host: HostView) -> Guard:
             if entries_known(view, other) and other.done(CLAIMED) and not hosts_file_written(view, other):
                 return Guard(f"the registry's entry in /etc/hosts on {other.name}", other.name)
     return Guard()
+
+
+def reason_to_stay(view: ClusterView, host: HostView) -> str:
+    """Why a host of an adopted cluster must not begin to leave; empty: it may. Nothing there joins hosts or moves clients to another one."""
+    if not view.adopted or host.entry is None or host.entry.leaving:
+        return ""
+    if host.spec is not None or any(
+        h.facts is not None and h.facts.machine_id == host.entry.machine_id for h in view.hosts.values() if h.spec
+    ):
+        return "a host of an adopted cluster cannot get another name or role"
+    server = f"//{host.node_ip}:"
+    bound = next((h.name for h in view.desired if h.facts is not None and server in h.facts.kubelet_server), "")
+    return f"the kubelet on {bound} reaches the API only through it" if bound else ""

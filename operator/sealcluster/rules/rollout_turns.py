@@ -10,6 +10,7 @@ from sealcluster.core.plan import Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import JOINED, ClusterView, HostView
 from sealcluster.rules.certificates import distrustful
+from sealcluster.rules.conversion import ready_for_conversion
 from sealcluster.rules.disruption import away, cordoned, first_obstacle, max_unavailable, no_place, reason_not_to_disrupt, set_aside
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.etcd_snapshots import before_update
@@ -122,7 +123,8 @@ class Turns:
 
     def _drain_was_forecast(self, host: HostView) -> str:
         """People are told what would block the drains before the first one begins."""
-        if self._begun or self._view.cluster.drain_blockers or not begins_with_drain(self._view, host):
+        view = self._view
+        if self._begun or view.cluster.drain_blockers or not begins_with_drain(view, host) or needed_patch(view, host):
             return ""
         return "a look at what would block its drain"
 
@@ -133,8 +135,12 @@ class Turns:
         view = self._view
         if view.leader is None or not view.cluster.reachable:
             return API_SERVER
+        if view.adopted:
+            return "the conversion to begin"
         if view.registry is None or not tree_ready(view, view.registry):
             return "the registry to hold the new images"
+        if unprepared := next((h.name for h in view.desired if not ready_for_conversion(view, h)), ""):
+            return f"{unprepared} to be prepared for the conversion"
         if failing := next((h.name for h in self._begun if view.failing(h)), ""):
             return f"{failing} to be repaired"
         if joining := next((h.name for h in view.desired if running_job(h, JOIN_JOB)), ""):

@@ -20,7 +20,7 @@ from sealcluster.core.upgrade_path import minor
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import third_member
 
-_ROLLED_OUT = ("images", "env", "configs", "network", "kubeadm")
+_ROLLED_OUT = ("adopt", "images", "env", "configs", "network", "kubeadm")
 """Fields of the spec that reach hosts only with an update."""
 
 
@@ -69,7 +69,7 @@ def as_in_snapshot(state: StateRecord, spec: SealClusterSpec, version: str) -> S
 def must_return(view: ClusterView) -> bool:
     """True if a control-plane host must be built with what ran, because the spec's images are of another version."""
     state, ran = view.state, view.state.ran
-    if not ran.spec or ran.in_force or view.rootfs is None or view.version == ran.version:
+    if not ran.spec.get("images") or ran.in_force or view.rootfs is None or view.version == ran.version:
         return False
     if state.rebuild:
         return ran.version == state.version

@@ -295,7 +295,7 @@ def _counted(number: int, what: str) -> str:
 
 def _control_plane(view: ClusterView) -> dict[C, ConditionValue]:
     if not view.initialized:
-        missing = ConditionValue.false(Reason.PROVISIONING, "kubeadm init has not run yet")
+        missing = ConditionValue.false(Reason.PROVISIONING, "it is not adopted yet" if view.adopted else "kubeadm init has not run yet")
         return {C.CONTROL_PLANE_INITIALIZED: missing, C.AVAILABLE: missing, C.CONTROL_PLANE_HEALTHY: missing, C.ETCD_HEALTHY: missing,
                 C.WORKERS_READY: ConditionValue.false(Reason.PROVISIONING, "there are no nodes yet")}  # fmt: skip
     found = {C.CONTROL_PLANE_INITIALIZED: ConditionValue.true()}

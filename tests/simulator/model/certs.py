@@ -153,6 +153,11 @@ class ModelCerts:
         content = certificate_texts.read(pem)
         return bool(certificate_texts.identity(issuer) in (content["issuer"], content["link"]) and set(names) <= set(content["sans"]))
 
+    def verify(self, pki: PKI) -> None:
+        """Raise ValueError if a key is missing."""
+        for text in (*pki.ca, *pki.etcd, *pki.proxy, *pki.sa):
+            certificate_texts.read(text)
+
     def ca_hash(self, pki: PKI) -> str:
         """CA hash that kubeadm's discovery compares."""
         return certificate_texts.ca_hash(in_use(pki.ca)[0])

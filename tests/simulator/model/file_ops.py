@@ -43,6 +43,9 @@ async def claim(run: Execution, op: Claim) -> None:
     if op.hostname is not None:
         run.machine.hostname = op.hostname
     run.machine.owner = Owner(op.cluster_id, op.name)
+    if op.adopted and (kube := run.world.control_planes.of(run.machine)) is not None:
+        kubeadm.copy_manifests(run.machine)
+        kube.owner = op.cluster_id
 
 
 @simulates(WriteHosts, seconds=(0.02, 0.2))
@@ -122,7 +125,7 @@ async def generate_csrs(run: Execution, op: GenerateCSRs) -> None:
     """Write the certificate authorities, create keys and return certificate requests."""
     machine = run.machine
     config = configs.read_init(op.config, machine.hostname, machine.address)
-    if not machine.files.exists(f"{op.root}/bin/kubeadm"):
+    if not machine.files.exists(f"{op.root}/bin/kubeadm") and not machine.files.exists("/usr/bin/kubeadm"):
         raise Failed(127, f"{op.root}/bin/kubeadm: No such file or directory")
     for file in op.authorities:
         machine.files.write(file.path, file.content, file.mode)

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
+from sealcluster.core.look import Look
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
 from sealcluster.engine.executor import FENCE
@@ -18,7 +19,7 @@ from sealcluster.host.output import managed_by_another
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
-from simulator.model import login, observe
+from simulator.model import foreign, login, observe
 from simulator.model.execution import Execution
 from simulator.model.interpreter import carry_out
 from simulator.model.jobs import JobRun
@@ -38,6 +39,7 @@ EXCLUSIVE = frozenset(
         "KubeadmJoin",
         "KubeadmReset",
         "CleanHost",
+        "ReleaseHost",
         "Claim",
         "StopControlPlane",
         "ResumeControlPlane",
@@ -131,6 +133,11 @@ class ModelHost:
         async with self._require_connection(machine, "gathering facts"):
             await asyncio.sleep(observe.probing(self.world, machine, query))
             return observe.host_facts(self.world, machine, query, self.clock.now())
+
+    async def look(self) -> Look:
+        """Describe a host of a foreign cluster."""
+        facts = await self.facts(FactsQuery(etcd=True, certificates=True))
+        return foreign.look(self.world, await self._connect("facts"), facts)
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start the job, or attach to it, and wait for its result."""

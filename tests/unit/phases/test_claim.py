@@ -1,7 +1,7 @@
 """Environment of the images' clean scripts: the same values as for their init scripts, without secrets."""
 
 from sealcluster.core.images import ImageInfo
-from sealcluster.phases.claim import clean_env
+from sealcluster.rules.inventory import clean_env
 from unit.core.views import spec, view
 
 IMAGE_ENV = {"criData": "/var/lib/containerd", "registryData": "/var/lib/registry", "registryPassword": "passw0rd"}

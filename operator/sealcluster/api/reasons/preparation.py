@@ -182,7 +182,13 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.PREFLIGHT_PASSED,
         TERMINAL,
         "The host has parts of another Kubernetes installation.",
-        "Clean the host (run kubeadm reset and remove what the message lists), or use a fresh machine.",
+        "Clean the host (run kubeadm reset and remove what the message lists), or use a fresh machine. To keep its cluster, see sealcluster adopt.",
+    ),
+    Reason.ADOPTION_REFUSED: for_cluster(
+        C.PREFLIGHT_PASSED,
+        TERMINAL,
+        "The cluster or a host cannot be adopted or converted, or the spec asks for something that an adopted cluster cannot do.",
+        "Do what the message says. sealcluster adopt lists everything that stands in the way.",
     ),
     Reason.ARCH_MISMATCH: for_host(
         C.PREFLIGHT_PASSED,

@@ -16,6 +16,10 @@ from sealcluster.api.spec import SealClusterSpec
 
 SETTINGS = ("spec.kubeadm.cluster", "spec.kubeadm.kubelet", "spec.kubeadm.kubeProxy", "spec.network.proxyMode")
 """Fields that the cluster keeps in its own configuration. A change is rolled out to every host, so `made_from` records their values too."""
+_ADOPT = "spec.adopt"
+"""Only adopted clusters have this path on record."""
+CONVERTED = {_ADOPT: "converted"}
+"""What is on record from the start of the conversion on."""
 _CERTIFICATE_NAMES = (("etcd", "local", "serverCertSANs"), ("etcd", "local", "peerCertSANs"))
 """Fields of etcd's settings that may change: only certificates contain their values, and those are issued again."""
 _FIXED_FLAGS = ("advertise-address", "secure-port", "etcd-prefix")
@@ -33,7 +37,7 @@ class _Field(NamedTuple):
 def made_from(spec: SealClusterSpec) -> dict[str, str]:
     """Returns the values of the immutable fields and of `SETTINGS` by path. Documents are replaced by their digests, which are short and reveal
     nothing."""
-    return {field.path: field.value for field in (*_marked(spec, "spec"), *_documents(spec))} | settings(spec)
+    return built_into_hosts(spec) | {field.path: field.value for field in _documents(spec)} | settings(spec)
 
 
 def settings(spec: SealClusterSpec) -> dict[str, str]:
@@ -45,7 +49,7 @@ def settings(spec: SealClusterSpec) -> dict[str, str]:
 
 def built_into_hosts(spec: SealClusterSpec) -> dict[str, str]:
     """Returns the part of `made_from` that is built into hosts before `kubeadm init`."""
-    return {field.path: field.value for field in _marked(spec, "spec")}
+    return {field.path: field.value for field in _marked(spec, "spec")} | ({_ADOPT: "True"} if spec.adopt else {})
 
 
 def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[FieldError]:
@@ -63,7 +67,19 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
         for path, value, why in _documents(spec)
         if made.get(path, "" if made.get(path.rpartition(".")[0]) == "" else value) != value
     ]
-    return fields + documents
+    return [*fields, *documents, *_adoption_errors(made, spec)]
+
+
+def _adoption_errors(made: Mapping[str, str], spec: SealClusterSpec) -> Iterator[FieldError]:
+    if made and _ADOPT not in made and spec.adopt:
+        yield FieldError(_ADOPT, "cannot be set: SealCluster has made this cluster; remove it", Reason.IMMUTABLE_FIELD)
+    if spec.images or _ADOPT not in made:
+        return
+    if CONVERTED.items() <= made.items():
+        yield FieldError("spec.images", "cannot be removed once the conversion has begun: restore them", Reason.IMMUTABLE_FIELD)
+    for path, value in settings(spec).items():
+        if made.get(path, value) != value:
+            yield FieldError(path, "can change only together with spec.images: restore the previous value", Reason.IMMUTABLE_FIELD)
 
 
 def immutability_rules(model: type[ApiModel], path: str = "spec") -> list[dict[str, str]]:

@@ -7,6 +7,7 @@ import ipaddress
 from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.lifecycle import Reboot
 from sealcluster.api.network import LoadBalancer
 from sealcluster.api.scalars import duration
 from sealcluster.api.schedule import starts, time_zone
@@ -32,6 +33,7 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         kubeadm_errors,
         _certificate_errors,
         _window_errors,
+        _adoption_errors,
     )
     return [error for check in checks for error in check(spec)]
 
@@ -93,3 +95,14 @@ def _window_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         except ValueError as error:
             wanted = "want minute, hour, day of the month, month and day of the week, such as 0 22 * * sat"
             yield FieldError(f"{path}.schedule", f"is no time that exists ({str(error).lower()}): {wanted}")
+
+
+def _adoption_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    installed = {
+        "configs": spec.configs,
+        "endpoint.address": spec.endpoint.address,
+        "rollout.task": spec.rollout.task,
+        "rollout.reboot": spec.rollout.reboot is not Reboot.NEVER,
+    }
+    for path in (path for path, value in installed.items() if value and not spec.images):
+        yield FieldError(f"spec.{path}", "needs spec.images, because nothing is installed in an adopted cluster without them: remove it")

@@ -7,14 +7,16 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import DeletionPolicy, SealCluster
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock, handover
+from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
+from sealcluster.rules.conversion import reset_refused
 
 
 def delete(
@@ -31,7 +33,8 @@ def delete(
 ) -> None:
     """Delete a cluster.
 
-    --reset cleans every host, checks that it is clean and releases it, then deletes all records.
+    --reset cleans every host, checks that it is clean and releases it, then deletes all records. An adopted cluster keeps running: only
+    the adoption is undone.
 
     --retain leaves the cluster running and keeps its state record and certificate authorities. To manage the cluster again, apply its manifest.
     """
@@ -44,6 +47,9 @@ def delete(
         raise TerminalError(
             f"deleting {records.name}: its hosts are already being cleaned", reason="InvalidSpec", remedy="finish the deletion with --reset"
         )
+    if policy is DeletionPolicy.RESET and applied.spec.adopt and _converted(context, records):
+        refusal = reset_refused()
+        raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)
     confirm("delete", applied.name, _effect(applied, policy), yes=yes)
     if policy is DeletionPolicy.RESET:
         delete_cluster(context, Request(applied, login=login, registries=registries), wait)
@@ -55,8 +61,15 @@ def delete(
     )
 
 
+def _converted(context: Context, records: Records) -> bool:
+    state = context.environment.run(records.management.load_state())[0]
+    return state is not None and state.converted
+
+
 def _effect(cluster: SealCluster, policy: DeletionPolicy) -> str:
     hosts = len(cluster.spec.hosts)
+    if policy is DeletionPolicy.RESET and cluster.spec.adopt:
+        return "this undoes the adoption: the cluster keeps running, and sealcluster's records and snapshots are deleted"
     if policy is DeletionPolicy.RESET:
         return f"this cleans {hosts} host{'s' if hosts != 1 else ''} and deletes all data of the cluster"
     return "the cluster keeps running, but sealcluster no longer manages it"

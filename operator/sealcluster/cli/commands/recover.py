@@ -77,6 +77,12 @@ def recover(
             )
         # Not validated: its cluster runs, and this release may refuse what an earlier one accepted.
         cluster, manifest = usable(parse(recovery.manifest_of(found.records, rebuild=rebuild))), found.manifest
+        if rebuild and not cluster.spec.images:
+            raise TerminalError(
+                "building a control plane again: an adopted cluster has no images to build it from",
+                reason="InvalidSpec",
+                remedy="decrypt the backup with age, and restore its keys and its snapshot with kubeadm and etcdutl",
+            )
         taken, hosts = timestamp(moment(manifest.time)), len(cluster.spec.hosts)
         print_message(
             f"a backup of {manifest.cluster} from {taken}: cluster ID {manifest.cluster_id}, {hosts} host{'s' if hosts != 1 else ''}, "

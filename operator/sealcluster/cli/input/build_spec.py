@@ -14,7 +14,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
 from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, refuse_strays
-from sealcluster.cli.input.pod_network import with_pod_network
+from sealcluster.cli.input.pod_network import Network, with_pod_network
 from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.core.errors import TerminalError
@@ -31,7 +31,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     spec: Document = dict(before["spec"]) if before else {}
     refuse_strays(options.images, [*(options.masters or ()), *(options.nodes or ())])
     refs, existing = [image_reference(text, options.transport) for text in options.images], spec.get("images", [])
-    spec["images"] = _images(with_pod_network(refs, options.network, [image["ref"] for image in existing]), existing)
+    network = Network.NONE if spec.get("adopt") and options.network is not Network.FLANNEL else options.network  # it has its own
+    spec["images"] = _images(with_pod_network(refs, network, [image["ref"] for image in existing]), existing)
     spec["hosts"] = _hosts(options, spec.get("hosts", []))
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})))
     if options.env:

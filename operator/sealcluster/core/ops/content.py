@@ -152,10 +152,12 @@ class PrepareRegistry(Op):
     tree: str
     htpasswd_path: str
     htpasswd: str = field(repr=False)
+    former_htpasswd: str = ""
+    """In an adopted cluster: path of the file whose users stay. If it exists, the images in `data` stay too."""
 
     def inputs(self) -> Inputs:
         file = File(self.htpasswd_path, self.htpasswd.rstrip("\n").encode() + b"\n", 0o600)
-        return Inputs({"data": self.data, "tree": self.tree}).put_files((file,))
+        return Inputs({"data": self.data, "tree": self.tree, "former_htpasswd": self.former_htpasswd}).put_files((file,))
 
 
 @operation(script="op_pull_images", repeatable=True, secrets={}, unit="containerd")

@@ -47,9 +47,12 @@ class Claim(Op):
     hostname: str | None = None
     ports: tuple[str, ...] = ()
     """Ports and ranges (``2379-2381``) that no outgoing connection of the host may use from now on."""
+    adopted: bool = False
+    """True for a host that runs Kubernetes already. Its static pods are copied, and nothing outside our own directory changes."""
 
     def inputs(self) -> Inputs:
-        return Inputs({"cluster": self.cluster_id, "name": self.name, "hostname": self.hostname or "", "ports": ",".join(self.ports)})
+        values: dict[str, Value] = {"cluster": self.cluster_id, "name": self.name, "hostname": self.hostname or ""}
+        return Inputs({**values, "ports": ",".join(self.ports), "adopted": self.adopted})
 
 
 @operation(script="op_write_hosts", repeatable=True, secrets={}, unit="")
@@ -123,9 +126,12 @@ class RunScript(Op):
     """As for `KubeadmInit`. Only for joined hosts: the script writes kubelet's unit again."""
     ports: tuple[str, ...] = ()
     """As for `Claim`. Hosts that an earlier release claimed have none yet."""
+    foreign: bool = False
+    """True if what another tool has installed is removed first."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"cwd": self.cwd, "joined": self.joined, "hardened": self.hardened, "ports": ",".join(self.ports)})
+        flags = {"joined": self.joined, "hardened": self.hardened, "foreign": self.foreign}
+        inputs = Inputs({"cwd": self.cwd, "ports": ",".join(self.ports), **flags})
         return inputs.put("in/env", Exports(self.env)).put("in/command", f"bash {self.text}\n")
 
 
@@ -191,3 +197,40 @@ class CleanHost(Op):
             "subnets": words(self.subnets),
         }
         return Inputs(values).put_commands([f"bash {text}" for text in self.scripts], self.env)
+
+
+@operation(script="op_release_host", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class ReleaseHost(Op):
+    """Remove our own directory from an adopted host. The output lists what stays on a host that was reset."""
+
+    reset: bool
+    """Run `kubeadm reset` first."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"reset": self.reset})
+
+
+@operation(script="op_prepare_conversion", repeatable=True, secrets={"login": lambda login: [login]}, unit="")
+@dataclass(frozen=True, slots=True)
+class PrepareConversion(Op):
+    """Connect a foreign host to the cluster's registry and to the control plane's name. No pod restarts."""
+
+    server: str
+    """URL of the API."""
+    registry: str
+    """``domain:port``."""
+    login: str = field(repr=False)
+    """``user:password`` of the registry, in base64."""
+    images: tuple[str, ...]
+    entries: tuple[tuple[str, str], ...]
+    """As for `WriteHosts`. Other lines for these names are removed."""
+    files: tuple[File, ...] = ()
+    """The audit policy, for a host that has none."""
+
+    def inputs(self) -> Inputs:
+        url = f'"http://{word(self.registry)}"'
+        mirror = f'server = {url}\n[host.{url}]\n[host.{url}.header]\nAuthorization = "Basic {self.login}"\n'
+        inputs = Inputs({"server": self.server, "images": self.images, "hosts_names": " ".join(word(name) for _, name in self.entries)})
+        block = "".join(f"{word(address)} {word(name)}\n" for address, name in self.entries)
+        return inputs.put("in/mirror", mirror).put("in/block", block).put_files(self.files)

@@ -10,6 +10,7 @@ from typing import Protocol
 
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
+from sealcluster.core.look import Look
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.ports.images import Progress
@@ -127,6 +128,10 @@ class HostPort(Protocol):
 
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Observe the host in one round trip, without changing anything."""
+        ...
+
+    async def look(self) -> Look:
+        """Describe a host of a cluster that another tool has made, without changing anything."""
         ...
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:

@@ -107,6 +107,10 @@ class Certs(Protocol):
         """Return the certificate's notAfter in seconds since the epoch."""
         ...
 
+    def verify(self, pki: PKI) -> None:
+        """Raise TerminalError if these authorities and keys cannot be used."""
+        ...
+
     def ca_hash(self, pki: PKI) -> str:
         """Return ``sha256:<hex>`` of the CA's public key, which kubeadm needs for discovery."""
         ...

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
-from sealcluster.core.ops import CleanHost, Job
+from sealcluster.core.ops import CleanHost, Job, ReleaseHost
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context
 from sealcluster.rules.host_removal import CLEAN_JOB
@@ -15,11 +15,13 @@ MAX_DIFFERENCES = 16_000
 
 def clean_job(view: ClusterView, host: HostView) -> Job:
     """Undo everything on the host."""
-    entry = host.entry
+    entry, identity = host.entry, digest(view.state.cluster_id, host.name, "clean")
+    if view.adopted or host.foreign:  # a deletion only undoes the adoption, and so does a removal before it is complete
+        return Job(CLEAN_JOB, identity, ReleaseHost(reset=view.initialized and not view.deleting), timeout=900)
     names = (str(view.spec.registry.domain), str(view.spec.endpoint.domain), "lvscare.node.ip")
     scripts, env = (entry.clean, dict(entry.clean_env)) if entry else ((), {})
     op = CleanHost(paths.rootfs(view.name), scripts, env, names, subnets=(str(view.spec.network.pod_subnet),))
-    return Job(CLEAN_JOB, digest(view.state.cluster_id, host.name, "clean"), op, timeout=900)
+    return Job(CLEAN_JOB, identity, op, timeout=900)
 
 
 async def clean(context: Context, view: ClusterView, host: HostView) -> None:

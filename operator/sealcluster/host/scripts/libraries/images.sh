@@ -1,6 +1,8 @@
 # Pulls container images through the host's own image service, several at a time. Some images' services rename them, so kubeadm cannot do it.
 pull() {
-	if command -v crictl >/dev/null 2>&1; then
+	if [ -d "$S/mirror/${1%%/*}" ]; then # an adopted host's containerd does not know the cluster's registry
+		ctr -n k8s.io content fetch --hosts-dir "$S/mirror" "$1" >/dev/null
+	elif command -v crictl >/dev/null 2>&1; then
 		crictl pull "$1" >/dev/null
 	else
 		# An image that is there is pulled too, because its tag may name another digest now. One that the init script imported cannot be.

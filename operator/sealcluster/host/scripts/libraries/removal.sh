@@ -144,3 +144,19 @@ removed() {
 		{ is_mount "$1" || [ -L "$1" ]; } && [ -z "$(ls -A "$1/")" ]
 	fi
 }
+
+# Removes all our files, including those of interrupted jobs. The owner file goes last. The caller holds the lock.
+remove_own_files() {
+	for path in "$S"/*; do
+		case ${path##*/} in
+		owner | lock | jobs) ;;
+		*) rm -rf "$path" ;;
+		esac
+	done
+	for other in "$S"/jobs/* "$S"/jobs/.stage.*; do
+		[ "$other" = "$d" ] || rm -rf "$other"
+	done
+	sync "$S"
+	rm -f "$S/owner"
+	sync "$S"
+}

@@ -114,7 +114,7 @@ upgrade_by_stages() {
 		upgrade_offline "$@"
 		return
 	}
-	if { [ "$1" != apply ] || upgrade_offline "$@" --dry-run >in/checks 2>&1; } && stage_static_pods "${version-}"; then
+	if stage_static_pods "${version-}" && { [ "$1" != apply ] || upgrade_offline "$@" --dry-run >in/checks 2>&1; }; then
 		replace_static_pods
 		# The checks have passed. One of them starts a pod, and its result is ignored.
 		[ "$1" != apply ] || skipped_phases=preflight

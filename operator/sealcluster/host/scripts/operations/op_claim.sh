@@ -1,6 +1,6 @@
 # Makes the host a member of a cluster: records how it was, writes the owner file, reserves ports and sets the hostname.
-# Uses: ports picture removal
-# Inputs: cluster name hostname ports
+# Uses: ports picture removal kubeadm
+# Inputs: cluster name hostname ports adopted
 take_lock || fail "claiming the host: its lock is held by another process" 75
 if [ -e "$S/owner" ]; then
 	owner='' old=''
@@ -17,6 +17,14 @@ if ! [ -e "$S/owner" ]; then
 	done
 	rm -f "$S/managed" "$S/settings" "$S/created"
 	grep -F " $step $digest $attempt " "$S/journal" >"$S/journal.tmp" && replace_with_tmp "$S/journal" || fail "claiming the host: writing $S/journal failed"
+fi
+if [ -n "$adopted" ]; then
+	mkdir -p "$S/store" && chmod 700 "$S" "$S/store" "$S/jobs" && { [ ! -e "$R/etc/kubernetes/manifests/etcd.yaml" ] || keep_manifests; } &&
+		replace "$S/owner" "$cluster $name" || fail "claiming the host: writing to $S failed: $(disk_usage "$S")"
+	release_lock
+	exit 0
+fi
+if ! [ -e "$S/owner" ]; then
 	picture >"$S/picture.tmp" && replace_with_tmp "$S/picture" || fail "claiming the host: writing $S/picture failed: $(disk_usage "$S")"
 	record_foreign_files && { [ ! -e "$R/etc/hosts" ] || cp "$R/etc/hosts" "$S/hosts.claimed"; } ||
 		fail "claiming the host: listing the files that it has failed: $(disk_usage "$S")"

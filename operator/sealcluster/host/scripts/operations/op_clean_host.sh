@@ -161,17 +161,5 @@ if [ -e "$restore" ]; then report_leftover "${restore#"$R"}"; fi
 take_lock || fail "cleaning the host: its lock is held by another process" 75
 cut -c 67- "$S/managed" 2>/dev/null | while read -r path; do rm -f "$R$path"; done
 differences >out
-# Remove all our files, including those of interrupted jobs. The owner file goes last.
-for path in "$S"/*; do
-	case ${path##*/} in
-	owner | lock | jobs) ;;
-	*) rm -rf "$path" ;;
-	esac
-done
-for other in "$S"/jobs/* "$S"/jobs/.stage.*; do
-	[ "$other" = "$d" ] || rm -rf "$other"
-done
-sync "$S"
-rm -f "$S/owner"
-sync "$S"
+remove_own_files
 release_lock

@@ -1,12 +1,19 @@
 # Runs a script of an image. What it changes in managed files is not drift.
-# Uses: ports picture kubelet images leave
-# Inputs: cwd joined hardened ports in/command in/env
+# Uses: ports picture kubelet images leave foreign
+# Inputs: cwd joined foreign hardened ports in/command in/env
 
 # Files of running programs can't be overwritten, so kubelet stops first. Its pods go on.
 if [ -n "$joined" ]; then
 	runtime=$(containerd --version 2>/dev/null)
 	[ -s "$S/kubelet-version" ] || kubelet --version >"$S/kubelet-version" 2>/dev/null # an interrupted job may have replaced it
 	systemctl stop kubelet.service
+fi
+if [ -n "$foreign" ]; then
+	runtime=foreign # its pods have the former tool's /etc/hosts
+	remove_foreign_installation || {
+		systemctl start containerd.service kubelet.service
+		fail "converting the host: removing the former installation failed"
+	}
 fi
 before_script
 in_env "$d/in/command" "$R$cwd"

@@ -1,0 +1,105 @@
+"""`sealcluster adopt`."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Annotated, Any
+
+import typer
+
+from sealcluster.api import Host, SealCluster
+from sealcluster.cli import errors
+from sealcluster.cli.context import Context, emit, make_context
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.hosts.run_command import MAX_PARALLEL
+from sealcluster.cli.hosts.targets import target_resolver
+from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.input.manifests import validated
+from sealcluster.cli.input.request import Request, with_credentials
+from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, LoginOptions, OutputOptions
+from sealcluster.cli.output import preflight_table
+from sealcluster.cli.state.readonly import ReadOnlyManagement
+from sealcluster.cli.state.records import Records
+from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.look import ForeignNode, Look, Runtime
+from sealcluster.rules.foreign_cluster import ForeignCluster
+
+
+def adopt(
+    ctx: typer.Context,
+    login: LoginOptions,
+    output: OutputOptions,
+    common: CommonOptions,
+    master: Annotated[str, typer.Option("--master", "--masters", metavar="ADDRESS", help="One control-plane host: IP or IP:PORT.")],
+    name: Annotated[str, typer.Option("--name", "--cluster", metavar="NAME", help="Name of the SealCluster.")] = "default",
+    user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="SSH user (default: root).")] = None,
+    port: Annotated[int | None, typer.Option(metavar="PORT", help="SSH port of all hosts (default: 22).", min=1, max=65535)] = None,
+    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host.")] = None,
+    strict_host_keys: Annotated[
+        bool, typer.Option("--strict-host-keys", help="Refuse host keys that --known-hosts does not list.")
+    ] = False,
+) -> None:
+    """Look at a running cluster of kubeadm or sealos, and print the SealCluster that adopts it. Changes nothing and stores nothing.
+
+    The report goes to standard error. Exits with code 3 if something stands in the way. To adopt the cluster, apply the manifest.
+
+    Example: sealcluster adopt --master 10.0.0.11 > cluster.yaml
+    """
+    context = make_context(ctx, common)
+    options = ClusterOptions([], [master], name=name, user=user, port=port, bastion=bastion, strict_host_keys=strict_host_keys)
+    document = build(options, None)
+    spec = document["spec"] = {"adopt": True, "hosts": document["spec"]["hosts"][:1], "ssh": document["spec"]["ssh"]}
+    request = with_credentials(Records(common.root, name), Request(validated(document), login=login))
+    with context.spinner("looking at the cluster"):
+        cluster = context.environment.run(_look(context, request))
+    checks = cluster.checks()
+    typer.echo("\n".join(preflight_table.lines(checks)), err=True)
+    if any(check.blocks for check in checks):
+        raise typer.Exit(errors.BLOCKED)
+    hosts = [_host(node, cluster, spec["hosts"][0]) for node in cluster.first.nodes]
+    spec.update(cluster.settings(), hosts=sorted(hosts, key=lambda host: host["roles"]))
+    validated(document)
+    emit(document, Format.YAML if output.format is Format.TEXT else output.format)
+    print_message("nothing was changed; to adopt the cluster, save the manifest and run: sealcluster apply -f FILE")
+
+
+async def _look(context: Context, request: Request) -> ForeignCluster:
+    """Looks at the one host of the request, then at all Nodes that it knows."""
+    records, cluster = Records(context.common.root, request.cluster.name), request.cluster
+    management = ReadOnlyManagement(records.management, request.referenced)
+    resolve, slots = await target_resolver(cluster, management), asyncio.Semaphore(MAX_PARALLEL)
+    async with context.environment.connect(context.common.root, records.settings()) as connections:
+        hosts = connections.ports(management).hosts
+        first = await hosts.host(await resolve(cluster.spec.hosts[0])).look()
+
+        async def look_at(node: ForeignNode) -> Look | str:
+            if node.machine_id == first.facts.machine_id:
+                return first
+            try:
+                async with slots:
+                    return await hosts.host(await resolve(_reach(cluster, node))).look()
+            except SealError as error:
+                return error.message
+
+        looks = await asyncio.gather(*map(look_at, first.nodes))
+    state = (await management.load_state())[0]
+    by_name = {node.name: look for node, look in zip(first.nodes, looks, strict=True)}
+    return ForeignCluster(first, by_name, context.environment.now(), state.cluster_id if state else "")
+
+
+def _reach(cluster: SealCluster, node: ForeignNode) -> Host:
+    if not node.address:
+        raise TerminalError("its Node has no internal IPv4 address")
+    return cluster.spec.hosts[0].model_copy(update={"name": node.name, "address": node.address, "port": None})
+
+
+def _host(node: ForeignNode, cluster: ForeignCluster, given: dict[str, Any]) -> dict[str, Any]:
+    """Returns the entry of spec.hosts. `given`: how the user reaches the first host."""
+    look = cluster.hosts[node.name]
+    roles = ["control-plane" if look.is_control_plane else "worker", *(["registry"] if look.serves_registry else [])]
+    host: dict[str, Any] = {"name": node.name, "address": node.address, "roles": roles}
+    if (look.runtime.root, look.runtime.snapshotter) != (Runtime().root, Runtime().snapshotter):
+        host["env"] = {"criData": look.runtime.root, "criSnapshotter": look.runtime.snapshotter}
+    if look is not cluster.first:
+        return host
+    return {**given, **host, "address": given["address"], **({"nodeIP": node.address} if given["address"] != node.address else {})}

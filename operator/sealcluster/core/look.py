@@ -1,0 +1,76 @@
+"""What one host shows of a cluster that another tool has made."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from sealcluster.core.facts import HostFacts
+
+COMPONENTS = {"kube-apiserver": "apiServer", "kube-controller-manager": "controllerManager", "kube-scheduler": "scheduler"}
+"""Static pods beside etcd, and their sections in kubeadm's configuration."""
+
+
+@dataclass(frozen=True, slots=True)
+class ForeignNode:
+    """A Node, as its kubelet reports it."""
+
+    name: str
+    address: str
+    machine_id: str
+    version: str
+    runtime: str
+    """Such as ``containerd://1.7.27``."""
+    ready: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Runtime:
+    """What a host's containerd is set to."""
+
+    root: str = "/var/lib/containerd"
+    snapshotter: str = "overlayfs"
+    settings: tuple[str, ...] = ()
+    """Names of those that only its main file has, and that a built-in image lacks."""
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """One look at a host. It has no keys and no passwords. Only control-plane hosts fill the fields from `keys` on."""
+
+    facts: HostFacts
+    authority: str = ""
+    """Digest of the certificate of the cluster's authority."""
+    others: tuple[str, ...] = ()
+    """Packages, timers and files of other tools that manage Kubernetes here."""
+    obstacles: tuple[str, ...] = ()
+    """Paths that a built-in image cannot live with."""
+    runtime: Runtime = field(default_factory=Runtime)
+    registry: str = ""
+    """``domain:port`` of sealos' registry, if the host pulls from one."""
+    serves_registry: bool = False
+    vip: str = ""
+    """Address at which sealos' load balancer listens."""
+    keys: Mapping[str, str] = field(default_factory=dict)
+    """Digests of the key files, by path."""
+    rsa_service_accounts: bool = True
+    api_names: frozenset[str] = frozenset()
+    """Names and addresses in the API server's certificate."""
+    lives: tuple[tuple[float, float], ...] = ()
+    """When each certificate of the control plane begins and ends."""
+    manifests: Mapping[str, str] = field(default_factory=dict)
+    """Static pods by name, as YAML."""
+    rendered: Mapping[str, str] = field(default_factory=dict)
+    """The same as the host's kubeadm would write them from the stored configuration."""
+    nodes: tuple[ForeignNode, ...] = ()
+    documents: Mapping[str, str] = field(default_factory=dict)
+    """The stored configuration as YAML: ``cluster``, ``kubelet`` and ``kubeProxy``."""
+    applications: tuple[str, ...] = ()
+    """``namespace/name`` of Deployments, StatefulSets and DaemonSets."""
+    error: str = ""
+    """Why the API did not answer."""
+
+    @property
+    def is_control_plane(self) -> bool:
+        """True if the host runs an API server. Labels of Nodes may say anything."""
+        return "kube-apiserver.yaml" in self.facts.manifests

@@ -1,0 +1,14 @@
+# Gives up a host that another tool has set up. What that tool left is unknown, so nothing but SealCluster's own directory is removed.
+# Uses: kubeadm removal
+# Inputs: reset
+if [ -n "$reset" ]; then
+	reset_kubeadm
+	rm -f "$R/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf" # if its conversion has begun
+	for path in "$(command -v kubelet)" "$(command -v containerd)" "$R/var/lib/containerd" "$R/etc/cni" "$R/var/lib/sealos"; do
+		[ ! -e "$path" ] || printf '%s\n' "${path#"$R"}"
+	done >out
+	echo 'network interfaces and rules' >>out
+fi
+take_lock || fail "releasing the host: its lock is held by another process" 75
+remove_own_files
+release_lock

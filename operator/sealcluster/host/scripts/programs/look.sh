@@ -1,0 +1,89 @@
+# Describes a host of a cluster that another tool has made. It changes nothing, and prints no key.
+# Uses: base foreign
+# Inputs: R N KEYS
+etc=$R/etc/kubernetes
+pods='etcd kube-apiserver kube-controller-manager kube-scheduler'
+
+ask() {
+	kubectl --kubeconfig "$etc/admin.conf" --cache-dir /dev/null --request-timeout 10s "$@"
+}
+
+# stored <ConfigMap> <key>
+stored() {
+	ask -n kube-system get configmap "$1" -o "jsonpath={.data.$2}" 2>/dev/null | head -c 65536
+}
+
+# In a mount namespace of its own, kubeadm writes the static pods into memory.
+# shellcheck disable=SC2016 # the inner shell expands them
+render() {
+	endpoint=$(sed -n 's/^ *kubeadm.kubernetes.io\/kube-apiserver.advertise-address.endpoint: //p' "$etc/manifests/kube-apiserver.yaml")
+	node=$(sed -n 's/^ *- --name=//p' "$etc/manifests/etcd.yaml" 2>/dev/null)
+	{
+		printf '%s\n---\n%s\nkind: InitConfiguration\n' "$cluster" "$(printf '%s\n' "$cluster" | grep '^apiVersion: ')"
+		printf 'localAPIEndpoint: {advertiseAddress: "%s", bindPort: %s}\n' "${endpoint%:*}" "${endpoint##*:}"
+		printf 'nodeRegistration: {name: "%s", criSocket: "unix:///run/containerd/containerd.sock"}\n' "${node:-node}"
+	} | timeout 20 unshare --mount sh -c '
+		mount -t tmpfs tmpfs "$0" && cd "$0" && cat >config && kubeadm init phase control-plane all --config config >&2 || exit
+		! mount -t tmpfs tmpfs "$2" || kubeadm init phase etcd local --config config >&2
+		for file in *.yaml; do printf "\n=%s rendered %s\n" "$1" "${file%.yaml}" && head -c 65536 "$file"; done' "$etc/manifests" "$N" "$R/var/lib/etcd"
+}
+
+section authority
+sha256sum <"$etc/pki/ca.crt" 2>/dev/null
+section others
+foreign_packages
+for timer in $foreign_timers; do
+	! unit_exists "$timer" || printf '%s\n' "$timer"
+done
+for path in /root/.sealos /usr/bin/image-cri-shim /etc/kubernetes/manifests/kube-sealos-lvscare.yaml /etc/kubekey; do
+	[ ! -e "$R$path" ] || printf '%s\n' "$path"
+done
+section obstacles
+for path in /var/run/docker.sock /etc/containerd/certs.d/_default; do
+	[ ! -e "$R$path" ] || printf '%s\n' "$path"
+done
+section containerd
+head -c 65536 "$R/etc/containerd/config.toml" 2>/dev/null
+for file in "$R"/etc/containerd/conf.d/*.toml; do
+	[ ! -f "$file" ] || { section "drop-in $(printf '%s' "$file" | cksum)" && head -c 65536 "$file"; }
+done
+section registry
+sed -n 's#^address: *"\{0,1\}http://\([^" /]*\).*#\1#p' "$R/etc/image-cri-shim.yaml" 2>/dev/null
+if [ -e "$R/etc/registry/registry_htpasswd" ] && unit_exists registry.service; then section serves; fi
+section vip
+grep -s -A 1 -e '- --vs' "$etc/manifests/kube-sealos-lvscare.yaml" | grep -o -E '([0-9]+\.){3}[0-9]+'
+
+if [ -e "$etc/manifests/kube-apiserver.yaml" ]; then
+	section keys
+	for path in $KEYS; do
+		[ ! -s "$R$path" ] || printf '%s %s\n' "$path" "$(sha256sum <"$R$path" | cut -c 1-64)"
+	done
+	if grep -q -s 'BEGIN EC PRIVATE KEY' "$etc/pki/sa.key"; then section elliptic; fi
+	for pod in $pods; do
+		[ -e "$etc/manifests/$pod.yaml" ] || continue
+		section "manifest $pod"
+		head -c 65536 "$etc/manifests/$pod.yaml"
+	done
+	line='{.metadata.name}|{.status.addresses[?(@.type=="InternalIP")].address}|{.status.nodeInfo.machineID}|{.status.nodeInfo.kubeletVersion}'
+	line=$line'|{.status.nodeInfo.containerRuntimeVersion}|{.status.conditions[?(@.type=="Ready")].status}'
+	if said=$(ask get --raw /version 2>&1) && said=$(ask get nodes -o "jsonpath={range .items[*]}$line{\"\\n\"}{end}" 2>/dev/null); then
+		section nodes
+		printf '%s\n' "$said" | head -n 5000
+		cluster=$(stored kubeadm-config ClusterConfiguration)
+		section document cluster
+		printf '%s\n' "$cluster"
+		section document kubelet
+		minor=$(printf '%s\n' "$cluster" | sed -n 's/^kubernetesVersion: v\([0-9]*\.[0-9]*\).*/\1/p')
+		stored kubelet-config kubelet | grep '' || stored "kubelet-config-$minor" kubelet # its name before v1.24
+		section document kubeProxy
+		stored kube-proxy 'config\.conf'
+		section applications
+		ask get deployments,statefulsets,daemonsets -A -o 'jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}{"\n"}{end}' 2>/dev/null |
+			head -n 1000
+		render 2>/dev/null
+	else
+		section error
+		printf '%s\n' "${said:-listing the Nodes failed}" | tail -n 1 | cut -c 1-300
+	fi
+fi
+section end

@@ -1,0 +1,63 @@
+"""What the state record holds of a host: how to reach it, and how to clean it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from sealcluster.core.images import image_set
+from sealcluster.core.state import InventoryEntry
+from sealcluster.core.view import ClusterView, HostView
+from sealcluster.rules.environment import host_env
+
+
+def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
+    """The entry of the machine that answers now."""
+    assert host.facts is not None
+    return _by_spec(view, host, InventoryEntry(host.name, "", 0, (), host.facts.machine_id, host.host_key))
+
+
+def current_entry(view: ClusterView, host: HostView) -> InventoryEntry:
+    """The host's entry by today's spec. Machine ID and host key stay."""
+    assert host.entry is not None
+    return _by_spec(view, host, host.entry)
+
+
+def _by_spec(view: ClusterView, host: HostView, entry: InventoryEntry) -> InventoryEntry:
+    assert host.spec is not None
+    return replace(
+        entry,
+        address=str(host.spec.address),
+        port=host.spec.port or view.spec.ssh.port,
+        roles=host.roles,
+        user=str((host.spec.ssh.user if host.spec.ssh else None) or view.spec.ssh.user),
+        credentials_secret=_secret_name(view, host),
+        node_ip=host.node_ip,
+        registry=serves(view, host),
+        clean=clean_scripts(view, host),
+        clean_env=clean_env(view, host),
+    )
+
+
+def serves(view: ClusterView, host: HostView) -> bool:
+    """True if the host serves the cluster's registry, or once did."""
+    return any(h.name == host.name for h in view.registry_hosts) or host.done("registry")
+
+
+def clean_scripts(view: ClusterView, host: HostView) -> tuple[str, ...]:
+    """Texts of the image's clean scripts, in the order in which they run."""
+    scripts = view.updates.revision(host).scripts
+    order = ("clean-registry", "clean-cri", "clean") if serves(view, host) else ("clean-cri", "clean")
+    return tuple(scripts[name] for name in order if name in scripts)
+
+
+def clean_env(view: ClusterView, host: HostView) -> dict[str, str]:
+    """Environment of the clean scripts: the variables of the images' own env and the registry's address. Holds no secret."""
+    names = {name for image in image_set(view.desired_images(host)) for name in image.env if "password" not in name.lower()}
+    env = {name: value for name, value in host_env(view, host).items() if name in names}
+    return {**env, "registryDomain": str(view.spec.registry.domain), "registryPort": str(view.spec.registry.port)}
+
+
+def _secret_name(view: ClusterView, host: HostView) -> str:
+    own = host.spec.ssh.credentials_secret_ref if host.spec and host.spec.ssh else None
+    reference = own or view.spec.ssh.credentials_secret_ref
+    return str(reference.name) if reference else ""

@@ -1,0 +1,83 @@
+"""Clusters that another tool has made, and the operations that adopt, convert and release their hosts."""
+
+from __future__ import annotations
+
+import yaml
+
+from sealcluster.core.facts import HostFacts
+from sealcluster.core.key_files import OWN_FILES
+from sealcluster.core.look import COMPONENTS, ForeignNode, Look
+from sealcluster.core.ops import PrepareConversion, RefreshImages, ReleaseHost
+from simulator.model import certificate_texts, content_ops, etc_hosts, kubeadm
+from simulator.model.execution import Execution, Failed, simulates
+from simulator.model.machine import KUBELET_CONF, MANIFESTS, PKI, Machine
+from simulator.model.registry import Registry
+from simulator.model.shell import MIRRORS
+from simulator.model.world import ModelWorld
+
+
+def disown(world: ModelWorld, cluster_id: str, network: dict[str, str]) -> None:
+    """Turn a cluster of SealCluster into one of plain kubeadm: no records, no registry, and workers that use the first host."""
+    kube = world.kube_of(cluster_id)
+    assert kube is not None
+    stored = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "networking": network}
+    kube.cluster_configuration = yaml.safe_dump(stored)
+    world.ledger.ca_certificates.clear()
+    machines = [world.machine(node.machine) for node in kube.nodes.values()]
+    first = next(machine for machine in machines if machine.files.exists(f"{MANIFESTS}/etcd.yaml"))
+    for machine in machines:
+        machine.release()
+        machine.jobs.runs.clear()
+        for path in ("/var/lib/sealos", MIRRORS, *(path for path in machine.managed if "encryption" not in path)):
+            machine.files.remove(path)
+        machine.units.remove("registry")
+        machine.managed, machine.manifest_copies, machine.hosts_copy, machine.registry, machine.store = {}, {}, None, Registry(), {}
+        server = machine if machine.files.exists(f"{MANIFESTS}/etcd.yaml") else first
+        machine.files.force(etc_hosts.PATH, f"{etc_hosts.base(machine.hostname)}{server.address} {kube.domain}\n".encode())
+        world.pods.sync(machine, world.now())
+
+
+def look(world: ModelWorld, machine: Machine, facts: HostFacts) -> Look:
+    """What the script that looks at a host prints."""
+    kube, authority = world.control_planes.of(machine), machine.files.sha256(f"{PKI}/ca.crt") or ""
+    if kube is None or "kube-apiserver.yaml" not in facts.manifests:
+        return Look(facts, authority)
+    world.control_planes.sync_nodes(kube, world.now())
+    hosts = ((node, world.machine(node.machine)) for node in kube.nodes.values())
+    certificates = {name: certificate_texts.read(pem) for name, pem in facts.certificates.items()}
+    pods = dict.fromkeys(("etcd", *COMPONENTS), "spec: {}")
+    return Look(
+        facts,
+        authority,
+        keys={path: digest for path in OWN_FILES if (digest := machine.files.sha256(path))},
+        api_names=frozenset(certificates["apiserver"]["sans"]),
+        lives=tuple((each["begins"], each["expires"]) for each in certificates.values()),
+        manifests=pods,
+        rendered=pods,
+        nodes=tuple(ForeignNode(n.name, m.address, m.machine_id, n.version, "containerd://1.7.0", n.ready) for n, m in hosts),
+        documents={"cluster": kube.cluster_configuration},
+        error="" if world.control_planes.api_up(machine, kube, world.now()) else "connection refused",
+    )
+
+
+@simulates(PrepareConversion, seconds=(2.0, 20.0))
+async def prepare_conversion(run: Execution, op: PrepareConversion) -> None:
+    """Pull from the cluster's registry, and use the control plane's name."""
+    machine = run.machine
+    kube = run.world.control_planes.of(machine)
+    machine.files.write(f"{MIRRORS}/{op.registry}/hosts.toml", b"")
+    await content_ops.refresh_images(run, RefreshImages(op.registry, tuple(image.partition("/")[2] for image in op.images)))
+    machine.files.write(KUBELET_CONF, f"server: {op.server}\n".encode(), 0o600)
+    if kube is None or not run.world.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now):
+        raise Failed(1, "the API server does not answer")
+
+
+@simulates(ReleaseHost, seconds=(0.2, 8.0))
+async def release_host(run: Execution, op: ReleaseHost) -> None:
+    """Remove SealCluster's directory, perhaps after a reset."""
+    if op.reset:
+        await kubeadm.reset(run)
+        run.output = "/usr/bin/kubelet\nnetwork interfaces and rules"
+    await run.spend(0.2)
+    run.machine.manifest_copies = {}
+    run.machine.release()
