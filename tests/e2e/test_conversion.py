@@ -84,7 +84,7 @@ def test_adopt_undo_and_convert(site, limit, make):
     left = "dpkg-query -W kubelet containerd; ls /usr/bin/image-cri-shim /etc/systemd/system/k8s-*; grep -c -e sealos.hub /etc/hosts"
     assert {machine.exec(left, check=False).stdout for machine in machines} == {b"1\n"}
     if make is by_kubeadm:
-        foreign.use_mirror(spare, machines[0])
+        foreign.use_mirror(spare, machines[0], ["mirror.example:5000"])  # the mirror lacks the new Kubernetes
         machines[-1].exec("grep max-open-files /etc/default/kubelet && grep /var/lib/images /etc/containerd/config.toml")
 
     gone = here.lab.machines[WORKERS[0]]

@@ -110,10 +110,10 @@ def by_kubeadm(site, control_plane, workers, version, endpoint=""):
     return _kubeadm(site, machines, len(control_plane), version, endpoint, "IfNotPresent")
 
 
-def use_mirror(machine, first):
+def use_mirror(machine, first, registries=("registry.k8s.io", "mirror.example:5000")):
     """Lets containerd pull from the mirror, as an administrator would on each machine."""
     url = f'"http://{first.address}:{MIRROR_PORT}"'
-    for registry in ("registry.k8s.io", "mirror.example:5000"):
+    for registry in registries:
         _write(machine.rootfs, f"/etc/containerd/certs.d/{registry}/hosts.toml", f"server = {url}\n[host.{url}]\n")
 
 
