@@ -6,6 +6,7 @@ All runs are the same until their crash. So a copy ends as a run from the start 
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import pickle
 import signal
@@ -24,11 +25,14 @@ Ask = Callable[[int], str]
 def with_forks(scenario: Callable[[Ask], T], sides: Sides) -> tuple[T, dict[tuple[int, str], T]]:
     """Return the result without a crash, and those of all crashes by effect and side."""
     forks = _Forks(sides)
+    gc.freeze()  # a collection in a copy would otherwise touch, and so copy, all memory of pytest
     try:
         result = scenario(forks.ask)
     except BaseException:
         forks.end_copy(traceback.format_exc(), None)
         raise
+    finally:
+        gc.unfreeze()
     forks.end_copy("", result)
     results = {}
     for (effect, side), answer in forks.answers.items():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, lru_cache
 
 from sealcluster.core.digest import digest
 
@@ -19,6 +19,7 @@ _LAYER_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_layers/sha256/(
 _TAG_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_manifests/tags/([^/]+)/current/link")
 
 
+@lru_cache(256)
 def version_numbers(text: str) -> tuple[int, ...]:
     """The first version in the text as numbers, to compare it; empty if there is none."""
     found = VERSION.search(text)

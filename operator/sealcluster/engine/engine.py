@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import SealError
-from sealcluster.core.plan import PhasePlan
+from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.requests import with_approval
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -23,6 +23,7 @@ from sealcluster.engine.budgets import Budgets, Limits
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
+from sealcluster.engine.observations import still_observed
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner
 from sealcluster.engine.polling import POLL, Pace, Polling
@@ -40,6 +41,9 @@ from sealcluster.status.report import Report, all_problems, make_report
 FAST_PASS, LONGEST_PAUSE = 0.1, 2.0
 """Seconds. A pass that took longer than the first (thousands of hosts) is followed by a pause of the same length, at most the second. Actions
 that end in the pause share the next pass."""
+
+SAME_PLANS = 5.0
+"""Seconds for which a pass holds while its actions run and no observation differs. Some decisions depend on time alone."""
 
 Listener = Callable[[Report], None]
 
@@ -214,8 +218,18 @@ class Engine:
         self._listener(report)
         if self._until(report):
             return report
+        running = dict(self._scheduler.running)
         await self._wait(view, plans, report, monotonic() - began)
+        while self._holds(report, running):
+            await self._wait(view, plans, report, 0.0)
         return report
+
+    def _holds(self, report: Report, running: Mapping[str, Action]) -> bool:
+        """True if another pass would decide and report what this one did. `running`: the actions at its end."""
+        scheduler, view = self._scheduler, report.view
+        if not report.running or self._changed.is_set() or monotonic() + POLL - view.monotonic > SAME_PLANS:
+            return False
+        return (scheduler.running, scheduler.progress) == (running, report.notes) and still_observed(self._observer, view)
 
     def _report(self, view: ClusterView, plans: dict[str, PhasePlan]) -> Report:
         phases, running = self._planner.phases, self._scheduler.changing

@@ -168,8 +168,22 @@ def make_view(observer: Observer, names: Iterable[str], running: Mapping[str, Ac
     )
 
 
+def still_observed(observer: Observer, view: ClusterView) -> bool:
+    """True if records, hosts and the cluster's API are as in this view, and nothing waits for another attempt."""
+    known = observer.state, observer.cluster, observer.pki, observer.problems, observer.images
+    if observer.failures or known != (view.state, view.cluster, view.pki, view.problems, view.images):
+        return False
+    return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in observer.observations.items())
+
+
+def _same_host(seen: Observation, host: HostView) -> bool:
+    if seen.facts is None or host.facts is None or seen.facts is host.facts:
+        return (seen.facts, seen.error, seen.failures) == (host.facts, host.error, host.failures)
+    return replace(seen.facts, skew=host.facts.skew) == host.facts  # every measurement of the skew differs a little
+
+
 def _host_view(observer: Observer, name: str, now: float) -> HostView:
-    observation = observer.observations.get(name, Observation())
+    observation = observer.observations.get(name) or Observation()
     return HostView(
         name=name,
         spec=observer.host_spec(name),

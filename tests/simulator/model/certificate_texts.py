@@ -6,6 +6,7 @@ import base64
 import hashlib
 import json
 import textwrap
+from functools import lru_cache
 from typing import Any
 
 LEAVES = (
@@ -30,6 +31,7 @@ def write(kind: str, **content: object) -> str:
     return f"-----BEGIN {kind}-----\n" + "\n".join(textwrap.wrap(body, 64)) + f"\n-----END {kind}-----\n"
 
 
+@lru_cache(4096)
 def read(pem: str) -> dict[str, Any]:
     """The JSON content. Raises ValueError for any other text."""
     lines = [line for line in pem.strip().splitlines() if not line.startswith("-----")]

@@ -58,7 +58,7 @@ class JoinConfig:
 def documents(config: bytes) -> dict[str, dict[str, Any]]:
     """Documents by kind. Raises `Failed` for invalid YAML, as kubeadm does."""
     try:
-        found = {d["kind"]: d for d in yaml.safe_load_all(config) if d}
+        found = {d["kind"]: d for d in yaml.load_all(config, yaml.CSafeLoader) if d}
     except (yaml.YAMLError, KeyError, TypeError) as error:
         raise Failed(1, f"error unmarshaling configuration: {error}") from error
     return found

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
@@ -45,6 +46,11 @@ def version_in(manifest: str) -> str:
     """Version of the API server in this manifest; empty without one."""
     found = _API_SERVER.search(manifest)
     return found[1] if found else ""
+
+
+@lru_cache(256)
+def _addresses(text: str) -> tuple[str, ...]:
+    return tuple(address for address, _port in ADDRESS_PORT.findall(text))
 
 
 @dataclass
@@ -140,7 +146,7 @@ class ControlPlanes:
     def load_balancer_backends(self, machine: Machine, address: str, port: int, now: float) -> tuple[str, ...]:
         """Backend addresses of a load balancer that runs on this machine as a static pod and serves this address."""
         texts = [text for text in self._load_balancers(machine, now) if address in text]
-        return tuple(backend for text in texts for backend, _port in ADDRESS_PORT.findall(text) if backend != address)
+        return tuple(backend for text in texts for backend in _addresses(text) if backend != address)
 
     def _load_balancers(self, machine: Machine, now: float) -> Iterator[str]:
         """Manifest and configuration of each load balancer that runs on this machine."""
