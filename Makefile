@@ -65,7 +65,11 @@ fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ
 audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, its data change from outside: make audit AUDIT=--help
 	$(BIN)/python hack/audit.py $(AUDIT)
 
-test: check test-rest test-integration test-e2e-core ## everything that gates: check, the rest of unit tests and stories, integration, the core of e2e
+test: check ## everything that gates: check, the rest of unit tests and scenarios, integration, the core of e2e
+	@# Tests of real programs often wait. The others take the processor time that is left, and print their result at the end.
+	@mkdir -p build; nice -n 19 $(MAKE) --no-print-directory test-rest >build/test-rest.log 2>&1 & rest=$$!; failed=0; \
+	$(MAKE) --no-print-directory test-integration test-e2e-core || failed=1; \
+	wait $$rest || failed=1; cat build/test-rest.log; exit $$failed
 
 test-rest: $(STAMP) ## unit tests and simulated stories that check leaves out
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/unit tests/sim

@@ -37,6 +37,7 @@ nav:
 - Operate:
   - Hosts: hosts.md
   - SSH: ssh.md
+  - Addresses: addresses.md
   - Control-plane address: control-plane-address.md
   - Hardening: security.md
   - Change a running cluster: operations.md

@@ -8,6 +8,7 @@ GROUPS = {
     "edits": "edits drift operating_system reset pivot",
     "scaling": "scaling scaling_drain scaling_killed replacing_a_master replacing_killed",
     "network": "control_plane_address distribution ipvs_worker lab_images_lvscare",
+    "addresses": "moves dual_stack",
     "hosts": "mixed_hosts arm64_worker",
     "recovery": "backup restore lost_control_plane",
     "keys": "encryption_key replaced_authorities",

@@ -13,7 +13,7 @@ from sealcluster.render.gotemplate.template import render
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
-IMAGE = Path(sealcluster.__file__).parent / "images/builtin/recipes/r1/kubernetes"
+IMAGE = Path(sealcluster.__file__).parent / "images/builtin/recipes/r2/kubernetes"
 SETTINGS = yaml.safe_load((IMAGE / "image.yaml").read_text())
 ROOT = "/var/tmp/rootfs"
 

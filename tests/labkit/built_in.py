@@ -27,7 +27,7 @@ def mirror_of(*versions: str, arm64: bool = False) -> Iterator[Mirror]:
             mirror.stop()
 
 
-def assert_pods_connected(cluster: Cluster, nodes: Sequence[str]) -> None:
+def assert_pods_connected(cluster: Cluster, nodes: Sequence[str], families: int = 1) -> None:
     """A pod on each node reaches those on all others, and a Service by its name. The cluster needs the image `hello`."""
 
     def backends() -> set[str | None]:
@@ -41,12 +41,21 @@ def assert_pods_connected(cluster: Cluster, nodes: Sequence[str]) -> None:
         cluster.kubectl("create", "-f", "-", stdin=json.dumps(pod))
     names = [f"probe-{node}" for node in nodes]
     cluster.kubectl("wait", "--for=condition=Ready", "--timeout=240s", "pod", *names, timeout=250)
-    addresses = {name: cluster.get("pod", name)["status"]["podIP"] for name in names}
+    addresses = {name: [ip["ip"] for ip in cluster.get("pod", name)["status"]["podIPs"]] for name in names}
+    service = cluster.get("service", "hello")["spec"]["clusterIPs"]
+    assert {len(found) for found in (service, *addresses.values())} == {families}
     for name in names:
         for other in set(names) - {name}:
-            _wait_for_answer(cluster, name, f"http://{addresses[other]}:8080/", f"hello from {other} ")
+            for address in addresses[other]:
+                _wait_for_answer(cluster, name, f"http://{_in_url(address)}:8080/", f"hello from {other} ")
+        for address in service[1:]:
+            _wait_for_answer(cluster, name, f"http://{_in_url(address)}/", "hello from hello-")
         _wait_for_answer(cluster, name, "http://hello.default.svc.cluster.local/", "hello from hello-")
     cluster.kubectl("delete", "pod", *names, timeout=120)
+
+
+def _in_url(address: str) -> str:
+    return f"[{address}]" if ":" in address else address
 
 
 def _wait_for_answer(cluster: Cluster, pod: str, url: str, answer: str) -> None:

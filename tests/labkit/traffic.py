@@ -32,6 +32,8 @@ class ApiClient:
     """Limit for each request in seconds."""
     resource: str = "configmaps"
     writes: int = 0
+    confirmed: int = 0
+    """The last value of the counter whose write was confirmed."""
     retries: int = 0
     failures: list[str] = field(default_factory=list)
     longest: float = 0.0
@@ -81,6 +83,7 @@ class ApiClient:
             address = targets[(self._count + attempt) % len(targets)]
             try:
                 self._ask(address, "PATCH", "/traffic", {"data": {"count": f"{self._count:08}"}})
+                self.confirmed = self._count
                 seen = self._ask(address, "GET", "/traffic")
                 if int(seen["data"]["count"]) != self._count:
                     self.failures.append(f"{address}: wrote {self._count}, read {seen['data']['count']}")

@@ -168,3 +168,19 @@ def test_a_crash_at_any_effect_ends_the_same(convert):
 
     _, runs = scenarios.crashes(run, scenarios.one_side())
     assert [str(run) for run in runs if run.problems] == []
+
+
+def test_hosts_are_prepared_in_turn_and_a_reset_in_the_middle_of_the_conversion_spares_none():
+    async def scenario(life):
+        await adopt(life, "m1", "w1", "w2")
+        await life.settled()
+        preparing = set()
+        life.each.append(lambda report: preparing.add(sum(action.job == "prepare-conversion" for action in report.running.values())))
+        life.sim.wish(with_names(adopted("m1", "w1", "w2", images=BUILT_IN)))
+        await life.until(lambda r: not r.view.hosts["m1"].foreign)
+        assert preparing == {0, 1}
+        life.sim.wish(with_names(adopted("m1", "w1", "w2", images=BUILT_IN, adopt=None)), deleting=True)
+        await life.until(lambda _: False)
+        assert not life.machine("w2").files.exists("/etc/kubernetes/kubelet.conf")
+
+    live(cluster("m1", "w1", "w2"), scenario)

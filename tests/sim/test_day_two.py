@@ -8,7 +8,9 @@ from sealcluster.phases import etcd_restore
 from simulator import day_two
 
 
-@pytest.mark.parametrize("seed", [12, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (1, 2, 4, 5, 9, 155, 157, 255, 1283))])
+@pytest.mark.parametrize(
+    "seed", [12, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (1, 2, 4, 5, 9, 155, 157, 255, 1283, 2001, 2013, 2019))]
+)
 def test_overlapping_operations_end_well(seed):
     assert day_two.run(seed)[0].problems == []
 

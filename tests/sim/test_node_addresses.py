@@ -1,12 +1,13 @@
-"""A joined host keeps its node address, and the status names only addresses at which the cluster has answered."""
+"""Certificates fit the node addresses, and the status names only addresses at which the cluster has answered."""
 
 import asyncio
 from dataclasses import replace
 
 import pytest
 
-from sealcluster.api import Reason
+from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import HostView
+from sealcluster.phases.move_hosts import MoveHosts
 from sim.lives import cluster, live, rows
 from simulator import specs
 from simulator.model import certificate_texts
@@ -32,21 +33,25 @@ def peer_certificates_fit(life):
     return all(m.peer_url.removeprefix("https://").partition(":")[0] in names[m.name] for m in life.kube.etcd.voters())
 
 
-@pytest.mark.parametrize("field", ["nodeIP", "address"])
-def test_another_node_address_is_refused_and_ssh_alone_may_move(field):
+def test_ssh_alone_may_move():
     async def scenario(life):
         await with_second_cards(life)
-        life.sim.wish(edited(field))
-        await asyncio.sleep(300)
-        assert [(p.reason, p.host) for p in life.last.problems] == [(Reason.IMMUTABLE_FIELD, name) for name in HOSTS]
-        valid = life.last.conditions["SpecValid"]
-        assert f"spec.hosts[m1].{field}" in valid.message
-        assert f"set nodeIP: {life.machine('m1').address} for m1" in valid.message
-        assert (life.last.ready, peer_certificates_fit(life)) == (False, True)
-
         await life.wish(specs.spec(hosts=[{**row, "address": SECOND[row["name"]], "nodeIP": row["address"]} for row in rows(*HOSTS)]))
         assert peer_certificates_fit(life)
-        assert "w1" not in life.work()
+        work = life.work()
+        assert "w1" not in work
+        assert not any("move" in steps for steps in work.values())
+
+    live(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.parametrize("field", ["nodeIP", "address"])
+def test_either_field_moves_a_host(field):
+    async def scenario(life):
+        await with_second_cards(life)
+        await life.wish(edited(field))
+        assert peer_certificates_fit(life)
+        assert {name: life.machine(name).node_ips for name in HOSTS} == {name: [address] for name, address in SECOND.items()}
 
     live(cluster(*HOSTS), scenario)
 
@@ -56,15 +61,16 @@ def test_certificates_that_an_earlier_release_issued_for_the_other_address_are_r
         await with_second_cards(life)
         with monkeypatch.context() as earlier:
             earlier.setattr(HostView, "node_ip", property(lambda host: host.spec.node_ip or host.spec.address))
+            earlier.setattr(MoveHosts, "plan", lambda *_: PhasePlan())
             life.sim.wish(edited("nodeIP"))
             await asyncio.sleep(300)
             await life.sim.operators[-1].kill()
         assert not peer_certificates_fit(life)
         assert life.sim.management.history[-1].inventory["m1"].node_ip == SECOND["m1"]
         life.begin()
-        await asyncio.sleep(300)
+        await life.settled()
         assert peer_certificates_fit(life)
-        assert life.sim.management.history[-1].inventory["m1"].node_ip == life.machine("m1").address
+        assert life.sim.management.history[-1].inventory["m1"].node_ip == life.machine("m1").node_ips[0] == SECOND["m1"]
         await life.wish(cluster(*HOSTS))
 
     live(cluster(*HOSTS), scenario)

@@ -54,6 +54,8 @@ SETTINGS: dict[str, Any] = {
         }
     },
 }
+FIRST_WITH_MOVES = 2000
+"""Earlier seeds have found faults, and must stay the scenarios that they were."""
 _ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION})=([^\s;]+)")
 
 
@@ -61,7 +63,10 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     """The numbers of control-plane hosts and workers, and the operations of this seed."""
     rng = random.Random(f"day-two/{seed}")
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
-    return size, rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
+    names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
+    if seed % 3 == 0 and seed >= FIRST_WITH_MOVES:
+        names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(MOVES)))
+    return size, names
 
 
 def run(seed: int) -> tuple[Outcome, Counter[str]]:
@@ -77,7 +82,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.world.note(f"OPERATION {name}")
-                await OPERATIONS[name](administrator)
+                await (OPERATIONS | MOVES)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             await administrator.repair()
@@ -252,6 +257,25 @@ class Administrator:
             self._spec["hosts"].append(specs.host("m9", 9, "control-plane"))
             self._apply({ACKNOWLEDGE_LOST_ANNOTATION: f"{machine.name}={machine.machine_id}"})
 
+    async def move_host(self) -> None:
+        """One machine gets another address while it runs."""
+        self._renumber([self._rng.choice(self._spec["hosts"])])
+
+    async def move_all(self) -> None:
+        """All machines are switched off, and on in another network."""
+        for machine in self._sim.world.machines.values():
+            self._sim.world.power_off(machine)
+        self._renumber(self._spec["hosts"])
+        await self.wait(60)
+        await self.switch_on()
+
+    def _renumber(self, hosts: list[dict[str, Any]]) -> None:
+        subnet = f"10.{self._new_value()}.7"
+        for host in hosts:
+            host["address"] = f"{subnet}.{host['address'].rpartition('.')[2]}"
+        self._sim.world.network.renumber([(self._sim.world.machine(host["name"]), host["address"]) for host in hosts])
+        self._apply()
+
     async def switch_on(self) -> None:
         """All machines return, with sound disks."""
         for machine in self._sim.world.machines.values():
@@ -273,3 +297,4 @@ OPERATIONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "power-on": Administrator.switch_on,
 }
 """The order matters: a seed selects by position."""
+MOVES: dict[str, Callable[[Administrator], Awaitable[None]]] = {"move": Administrator.move_host, "move-all": Administrator.move_all}

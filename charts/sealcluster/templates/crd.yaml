@@ -154,23 +154,35 @@ spec:
                         message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
                           or digit
                     address:
-                      description: IPv4 address at which SealCluster reaches the host over SSH. To change it for a joined
-                        host, set nodeIP to the previous value.
-                      maxLength: 64
+                      description: IPv4 address or DNS name at which SealCluster reaches the host over SSH. A bastion resolves
+                        the name if there is one.
+                      maxLength: 253
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: 'must be an IPv4 address: IPv6, dual stack and DNS names are not supported'
-                        rule: isIP(self) && ip(self).family() == 4
+                      - message: must be an IPv4 address or a DNS name in lower case; for dual stack, a host also has the
+                          field nodeIPv6
+                        rule: 'isIP(self) ? ip(self).family() == 4 : self.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$'')'
                     nodeIP:
                       maxLength: 64
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: 'must be an IPv4 address: IPv6, dual stack and DNS names are not supported'
+                      - message: must be an IPv4 address, such as 10.0.0.11
                         rule: isIP(self) && ip(self).family() == 4
-                      description: 'IPv4 address of the Node, at which the other hosts reach this host. Default: address.
-                        It cannot be changed once the host has joined.'
+                      description: 'IPv4 address of the Node, at which the other hosts reach this host. Default: address;
+                        with a DNS name there, the address at which the host was reached first. If it changes for a joined
+                        host, the cluster follows.'
+                    nodeIPv6:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: must be an IPv6 address in its shortest notation, such as fd00::11, and not a link-local
+                          one
+                        rule: isIP(self) && ip(self).family() == 6 && ip.isCanonical(self) && ip(self).isGlobalUnicast()
+                      description: 'IPv6 address of the Node, with dual stack. Default: a permanent one of the interface that
+                        has nodeIP.'
                     roles:
                       description: Either control-plane or worker. If you change this role, the host is removed from the cluster
                         and joins again. Add registry to run the cluster's registry on this host; if no host has this role,
@@ -617,8 +629,8 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 and dual stack (a list
-                        with a comma) are not supported'
+                    - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 alone is not supported,
+                        and dual stack has the fields podSubnetIPv6 and serviceSubnetIPv6'
                       rule: isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()
                   serviceSubnet:
                     default: 10.96.0.0/22
@@ -628,9 +640,30 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 and dual stack (a list
-                        with a comma) are not supported'
+                    - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 alone is not supported,
+                        and dual stack has the fields podSubnetIPv6 and serviceSubnetIPv6'
                       rule: isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()
+                  podSubnetIPv6:
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be one IPv6 network without host bits in its shortest notation, such as fd00:96::/112
+                      rule: isCIDR(self) && cidr(self).ip().family() == 6 && cidr(self).ip().isGlobalUnicast() && string(cidr(self).masked())
+                        == self
+                    description: 'IPv6 network of the pods, between /48 and /64, such as fd00:64::/56. Each Node gets a /64
+                      of it by default. Together with serviceSubnetIPv6 it makes the cluster dual stack, with IPv4 first.
+                      Cannot be changed once the first host is being set up: nodes and pods have addresses from it.'
+                  serviceSubnetIPv6:
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be one IPv6 network without host bits in its shortest notation, such as fd00:96::/112
+                      rule: isCIDR(self) && cidr(self).ip().family() == 6 && cidr(self).ip().isGlobalUnicast() && string(cidr(self).masked())
+                        == self
+                    description: 'IPv6 network of the Services, between /108 and /124, such as fd00:96::/112. Cannot be changed
+                      once the first host is being set up: Services have addresses from it.'
                   dnsDomain:
                     default: cluster.local
                     description: 'DNS domain of the Services. Cannot be changed once the first host is being set up: kubelets
@@ -681,7 +714,7 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'must be an IPv4 address: IPv6, dual stack and DNS names are not supported'
+                    - message: must be an IPv4 address, such as 10.0.0.11
                       rule: isIP(self) && ip(self).family() == 4
                     description: 'IPv4 address in the hosts'' own network at which clients outside the cluster reach the control
                       plane. One control-plane host has it, and another one takes it over within seconds. It must be unused,
@@ -696,7 +729,7 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'must be an IPv4 address: IPv6, dual stack and DNS names are not supported'
+                    - message: must be an IPv4 address, such as 10.0.0.11
                       rule: isIP(self) && ip(self).family() == 4
                   loadBalancer:
                     description: 'Load balancer that runs on each worker and leads to the API servers. Auto: lvscare if the
@@ -1696,6 +1729,16 @@ spec:
         - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.network.serviceSubnet == oldSelf.spec.network.serviceSubnet'
           message: 'cannot be changed: Services have addresses from it; restore the previous value'
           fieldPath: .spec.network.serviceSubnet
+        - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || (has(self.spec.network.podSubnetIPv6)
+            ? has(oldSelf.spec.network.podSubnetIPv6) && self.spec.network.podSubnetIPv6 == oldSelf.spec.network.podSubnetIPv6
+            : !has(oldSelf.spec.network.podSubnetIPv6))'
+          message: 'cannot be changed: nodes and pods have addresses from it; restore the previous value'
+          fieldPath: .spec.network.podSubnetIPv6
+        - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || (has(self.spec.network.serviceSubnetIPv6)
+            ? has(oldSelf.spec.network.serviceSubnetIPv6) && self.spec.network.serviceSubnetIPv6 == oldSelf.spec.network.serviceSubnetIPv6
+            : !has(oldSelf.spec.network.serviceSubnetIPv6))'
+          message: 'cannot be changed: Services have addresses from it; restore the previous value'
+          fieldPath: .spec.network.serviceSubnetIPv6
         - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.network.dnsDomain == oldSelf.spec.network.dnsDomain'
           message: 'cannot be changed: kubelets and certificates of the cluster contain it; restore the previous value'
           fieldPath: .spec.network.dnsDomain

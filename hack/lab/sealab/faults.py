@@ -9,7 +9,7 @@ from sealab.machines import Lab, Machine, network
 from sealab.machines.disk import fill_disk as _fill
 from sealab.machines.disk import free_disk as _free
 from sealab.machines.lifecycle import boot, kind_of
-from sealab.machines.locks import lab_lock
+from sealab.machines.locks import global_lock, lab_lock
 from sealab.machines.ssh import wait_for_sshd
 from sealab.machines.state import load_state, save_state
 
@@ -57,6 +57,25 @@ def reboot(lab: Lab, machine: Machine) -> None:
     """Powers a machine off and on. A machine with `cloud_hosts` rewrites /etc/hosts."""
     power_off(lab, machine)
     power_on(lab, machine)
+
+
+def set_address(lab: Lab, machine: Machine, address: str) -> None:
+    """Gives a machine another address of the lab's network from its next boot on."""
+    machine.address = machine.record.address = address
+    _save(lab, machine)
+
+
+def change_network(lab: Lab) -> None:
+    """Gives the lab another subnet. Its machines must be off. The bridge keeps its former address too, for the lab's registry."""
+    if running := [machine.name for machine in lab.machines.values() if machine.status != "off"]:
+        raise LabError(f"changing the network of lab {lab.name}: switch {', '.join(running)} off first")
+    with lab_lock(lab.layout), global_lock():
+        lab.state, subnet = load_state(lab.layout), network.choose_subnet()
+        lab.state.subnet = str(subnet)
+        save_state(lab.layout, lab.state)
+    run("ip", "addr", "add", f"{network.bridge_address(subnet)}/{subnet.prefixlen}", "dev", lab.layout.bridge, lab=lab.name)
+    for machine in lab.machines.values():
+        set_address(lab, machine, network.machine_address(subnet, machine.record.index))
 
 
 def pause(lab: Lab, machine: Machine) -> None:

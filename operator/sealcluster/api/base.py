@@ -54,7 +54,14 @@ def _with_rule(schema: JsonSchemaValue, rule: dict[str, str]) -> JsonSchemaValue
     return {**schema, VALIDATIONS: [*schema.get(VALIDATIONS, []), rule]}
 
 
-_IRREGULAR = {"node_ip": "nodeIP", "extra_sans": "extraSANs", "machine_id": "machineID"}
+_IRREGULAR = {
+    "node_ipv6": "nodeIPv6",
+    "pod_subnet_ipv6": "podSubnetIPv6",
+    "service_subnet_ipv6": "serviceSubnetIPv6",
+    "node_ip": "nodeIP",
+    "extra_sans": "extraSANs",
+    "machine_id": "machineID",
+}
 
 
 def _wire_name(attribute: str) -> str:

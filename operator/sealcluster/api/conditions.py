@@ -83,6 +83,7 @@ class Reason(StrEnum):
     DUPLICATE_MACHINE_ID = "DuplicateMachineID"
     HOST_OF_ANOTHER_CLUSTER = "HostOfAnotherCluster"
     HOST_IDENTITY_CHANGED = "HostIdentityChanged"
+    NODE_ADDRESS_MISSING = "NodeAddressMissing"
     DISK_FULL = "DiskFull"
     LEFTOVERS_FOUND = "LeftoversFound"
     ADOPTION_REFUSED = "AdoptionRefused"

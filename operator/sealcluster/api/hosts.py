@@ -7,7 +7,7 @@ from pydantic import AfterValidator, ConfigDict, Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.roles import Role
-from sealcluster.api.scalars import Env, Flag, HostName, IPv4, Labels, Port, unique
+from sealcluster.api.scalars import Env, Flag, HostName, IPv4, IPv6, Labels, Port, SSHAddress, unique
 from sealcluster.api.ssh import SSHOverride
 
 
@@ -65,12 +65,15 @@ class Host(ApiModel):
     """Name of the host and of its Node, for control-plane hosts at most 52 characters. If you change it, the host is removed from the cluster
     and joins again. You can reuse a name for another machine once the previous machine has been released."""
 
-    address: IPv4
-    """IPv4 address at which SealCluster reaches the host over SSH. To change it for a joined host, set nodeIP to the previous value."""
+    address: SSHAddress
+    """IPv4 address or DNS name at which SealCluster reaches the host over SSH. A bastion resolves the name if there is one."""
 
     node_ip: IPv4 | None = Field(default=None)
-    """IPv4 address of the Node, at which the other hosts reach this host. Default: address. It cannot be changed once the
-    host has joined."""
+    """IPv4 address of the Node, at which the other hosts reach this host. Default: address; with a DNS name there, the address at which the
+    host was reached first. If it changes for a joined host, the cluster follows."""
+
+    node_ipv6: IPv6 | None = Field(default=None)
+    """IPv6 address of the Node, with dual stack. Default: a permanent one of the interface that has nodeIP."""
 
     roles: Roles
     """Either control-plane or worker. If you change this role, the host is removed from the cluster and joins again. Add registry to
@@ -109,6 +112,11 @@ class Host(ApiModel):
         return self.is_control_plane
 
     @property
+    def by_name(self) -> bool:
+        """True if `address` is a DNS name."""
+        return not self.address.rpartition(".")[2].isdigit()
+
+    @property
     def internal_ip(self) -> str:
-        """Address at which the other hosts reach this host."""
+        """Address at which the other hosts reach this host; its DNS name if the spec leaves the address to the host."""
         return self.node_ip or self.address

@@ -1,12 +1,13 @@
 """Networks, control-plane endpoint and registry of the cluster."""
 
+from collections.abc import Mapping
 from enum import StrEnum
-from typing import Annotated
+from typing import Annotated, Any
 
 from pydantic import StringConstraints
 
 from sealcluster.api.base import ApiModel, Immutable
-from sealcluster.api.scalars import DnsName, IPv4, IPv4Subnet, Port
+from sealcluster.api.scalars import DnsName, IPv4, IPv4Subnet, IPv6Subnet, Port
 
 _ENDPOINT = "certificates and kubeconfig files of the cluster contain it"
 _REGISTRY = "container runtimes and image references of the cluster contain it"
@@ -46,12 +47,41 @@ class Network(ApiModel):
     service_subnet: Annotated[IPv4Subnet, Immutable("Services have addresses from it")] = "10.96.0.0/22"
     """IPv4 network of the Services, between /12 and /28."""
 
+    pod_subnet_ipv6: Annotated[IPv6Subnet | None, Immutable("nodes and pods have addresses from it")] = None
+    """IPv6 network of the pods, between /48 and /64, such as fd00:64::/56. Each Node gets a /64 of it by default. Together with
+    serviceSubnetIPv6 it makes the cluster dual stack, with IPv4 first."""
+
+    service_subnet_ipv6: Annotated[IPv6Subnet | None, Immutable("Services have addresses from it")] = None
+    """IPv6 network of the Services, between /108 and /124, such as fd00:96::/112."""
+
     dns_domain: Annotated[DnsName, Immutable("kubelets and certificates of the cluster contain it")] = "cluster.local"
     """DNS domain of the Services."""
 
     proxy_mode: ProxyMode = ProxyMode.AUTO
     """Mode of kube-proxy. Auto: ipvs if the kernel of every host supports it and Kubernetes is older than v1.35, otherwise iptables.
     nftables needs Kubernetes v1.29 or later. A change restarts kube-proxy on all hosts."""
+
+    @property
+    def dual_stack(self) -> bool:
+        """True if pods have addresses of both families."""
+        return self.pod_subnet_ipv6 is not None
+
+    @property
+    def subnets(self) -> dict[str, str]:
+        """All networks by the names of their fields."""
+        names = ("podSubnet", "serviceSubnet", "podSubnetIPv6", "serviceSubnetIPv6")
+        values = (self.pod_subnet, self.service_subnet, self.pod_subnet_ipv6, self.service_subnet_ipv6)
+        return {name: value for name, value in zip(names, values, strict=True) if value}
+
+    @property
+    def pod_subnets(self) -> tuple[str, ...]:
+        """Networks of the pods, IPv4 first."""
+        return tuple(filter(None, (self.pod_subnet, self.pod_subnet_ipv6)))
+
+    @property
+    def service_subnets(self) -> tuple[str, ...]:
+        """Networks of the Services, IPv4 first."""
+        return tuple(filter(None, (self.service_subnet, self.service_subnet_ipv6)))
 
 
 class Endpoint(ApiModel):
@@ -93,3 +123,13 @@ class Registry(ApiModel):
     """How the content of the images reaches the hosts. Sync: SealCluster sends the registry host only the content that it lacks, and the
     other hosts download the root file system from there. Copy: SealCluster sends the complete registry content, blob by blob, and the
     root file system to every host, all over SSH."""
+
+
+def by_family(network: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns fields of spec.network, with kubeadm's notation for dual stack (``10.96.0.0/22,fd00:96::/112``) split into two fields."""
+    found = dict(network)
+    for name in ("podSubnet", "serviceSubnet"):
+        first, _, second = str(found.get(name)).partition(",")
+        if ":" in second and ":" not in first:
+            found |= {name: first.strip(), f"{name}IPv6": second.strip().lower()}
+    return found

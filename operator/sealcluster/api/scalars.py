@@ -24,6 +24,7 @@ MAX_NAME_IN_CERTIFICATE = 52
 _LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 DNS_LABEL_PATTERN = f"^{_LABEL}$"
 DNS_NAME_PATTERN = rf"^{_LABEL}(\.{_LABEL})*$"
+_SSH_NAME_PATTERN = f"^({_LABEL}[.])*[a-z]([-a-z0-9]*[a-z0-9])?$"
 DURATION_PATTERN = "^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$"
 _CERTIFICATE_DNS_NAME = re.compile(rf"(\*\.)?{_LABEL}(\.{_LABEL})*")
 SECRET_KEY_PATTERN = "^[-._a-zA-Z0-9]+$"
@@ -46,6 +47,29 @@ def is_ipv4_network(text: str) -> bool:
         return False
 
 
+def is_ipv6(text: str) -> bool:
+    """Returns True for an IPv6 address that other hosts can reach, in its shortest notation. Addresses are compared as texts."""
+    try:
+        address = ipaddress.IPv6Address(text)
+    except ValueError:
+        return False
+    special = address.is_link_local or address.is_loopback or address.is_multicast or address.is_unspecified
+    return str(address) == text and not (special or address.scope_id or address.ipv4_mapped)
+
+
+def is_ipv6_network(text: str) -> bool:
+    """Returns True for a network of such addresses in CIDR notation without host bits."""
+    try:
+        return str(ipaddress.IPv6Network(text)) == text and is_ipv6(text.partition("/")[0])
+    except ValueError:
+        return False
+
+
+def is_ssh_address(text: str) -> bool:
+    """Returns True for an IPv4 address or a DNS name. Its last label begins with a letter, so a mistyped address is no name."""
+    return is_ipv4(text) or re.fullmatch(_SSH_NAME_PATTERN, text) is not None
+
+
 def is_certificate_name(text: str) -> bool:
     """Returns True for an IP address, and for a DNS name in lower case, which may begin with ``*.``."""
     try:
@@ -64,10 +88,14 @@ def _validator(is_valid: Callable[[str], bool], message: str) -> AfterValidator:
     return AfterValidator(check)
 
 
-_ADDRESS_MESSAGE = "must be an IPv4 address: IPv6, dual stack and DNS names are not supported"
+_ADDRESS_MESSAGE = "must be an IPv4 address, such as 10.0.0.11"
+_SSH_ADDRESS_MESSAGE = "must be an IPv4 address or a DNS name in lower case; for dual stack, a host also has the field nodeIPv6"
 _SUBNET_MESSAGE = (
-    "must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 and dual stack (a list with a comma) are not supported"
+    "must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 alone is not supported, "
+    "and dual stack has the fields podSubnetIPv6 and serviceSubnetIPv6"
 )
+_IPV6_MESSAGE = "must be an IPv6 address in its shortest notation, such as fd00::11, and not a link-local one"
+_IPV6_SUBNET_MESSAGE = "must be one IPv6 network without host bits in its shortest notation, such as fd00:96::/112"
 
 IPv4 = Annotated[
     str,
@@ -84,6 +112,33 @@ IPv4Subnet = Annotated[
     ScalarRule("isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()", _SUBNET_MESSAGE),
 ]
 """IPv4 network in CIDR notation."""
+
+SSHAddress = Annotated[
+    str,
+    StringConstraints(min_length=1, max_length=253),
+    _validator(is_ssh_address, _SSH_ADDRESS_MESSAGE),
+    ScalarRule(f"isIP(self) ? ip(self).family() == 4 : self.matches('{_SSH_NAME_PATTERN}')", _SSH_ADDRESS_MESSAGE),
+]
+"""Dotted IPv4 address, or DNS name."""
+
+IPv6 = Annotated[
+    str,
+    StringConstraints(min_length=1, max_length=64),
+    _validator(is_ipv6, _IPV6_MESSAGE),
+    ScalarRule("isIP(self) && ip(self).family() == 6 && ip.isCanonical(self) && ip(self).isGlobalUnicast()", _IPV6_MESSAGE),
+]
+"""IPv6 address of a host."""
+
+IPv6Subnet = Annotated[
+    str,
+    StringConstraints(min_length=1, max_length=64),
+    _validator(is_ipv6_network, _IPV6_SUBNET_MESSAGE),
+    ScalarRule(
+        "isCIDR(self) && cidr(self).ip().family() == 6 && cidr(self).ip().isGlobalUnicast() && string(cidr(self).masked()) == self",
+        _IPV6_SUBNET_MESSAGE,
+    ),
+]
+"""IPv6 network in CIDR notation."""
 
 _NAME_MESSAGE = "must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter or digit"
 _LABEL_MESSAGE = "must consist of lower-case letters, digits and '-', and begin and end with a letter or digit"

@@ -119,7 +119,7 @@ class ClusterOptions:
         list[str] | None,
         typer.Option(
             metavar="ADDRESSES",
-            help="Control-plane hosts: IP, IP:PORT, IP-IP or a network such as 10.0.0.8/29, comma-separated. Repeatable.",
+            help="Control-plane hosts: IP, NAME, each with :PORT, IP-IP or a network such as 10.0.0.8/29, comma-separated. Repeatable.",
         ),
     ] = None
     nodes: Annotated[list[str] | None, typer.Option(metavar="ADDRESSES", help="Workers, in the same form.")] = None
@@ -140,8 +140,12 @@ class ClusterOptions:
             metavar="NAME", help="Pod network to add: flannel or none (default: flannel for a new cluster of only kubernetes:vX.Y.Z)."
         ),
     ] = None
-    pod_subnet: Annotated[str | None, typer.Option(metavar="CIDR", help="Pod network (default: 100.64.0.0/10).")] = None
-    service_subnet: Annotated[str | None, typer.Option(metavar="CIDR", help="Service network (default: 10.96.0.0/22).")] = None
+    pod_subnet: Annotated[
+        str | None, typer.Option(metavar="CIDR", help="Pod network (default: 100.64.0.0/10). For dual stack: IPv4,IPv6.")
+    ] = None
+    service_subnet: Annotated[
+        str | None, typer.Option(metavar="CIDR", help="Service network (default: 10.96.0.0/22), in the same form.")
+    ] = None
     config_file: Annotated[
         list[Path] | None,
         typer.Option(metavar="FILE", dir_okay=False, help="File with kubeadm documents and sealos Configs. Repeatable."),

@@ -71,12 +71,15 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions, annota
         deleted = cluster.model_copy(update={"metadata": cluster.metadata.model_copy(update={"deletion_timestamp": when})})
         _check_lost_hosts(context, records, deleted, wait)
         deleted = _store(context, records, cluster, replace(request, cluster=deleted))
+        state = context.environment.run(records.management.load_state())[0]
         report = _reconcile(context, records, annotated(deleted, annotations or {}), wait, Format.TEXT)
         if not report.released:
             raise typer.Exit(errors.BLOCKED)
         context.environment.run(records.management.purge())
         records.remove()
-    hosts = "the cluster runs on without SealCluster" if report.view.adopted else "its hosts are clean"
+    uncleaned = ", ".join(name for name, entry in state.inventory.items() if entry.foreign) if state else ""
+    hosts = f"its hosts are reset, but the former tool's files stay on {uncleaned}" if uncleaned else "its hosts are clean"
+    hosts = "the cluster runs on without SealCluster" if report.view.adopted else hosts
     print_message(f"{cluster.name} is deleted: {hosts}, its records are removed")
 
 

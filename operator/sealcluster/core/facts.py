@@ -156,6 +156,11 @@ class HostFacts:
     disks: Mapping[str, Disk] = field(default_factory=dict)
     """By path: ``/``, ``/var/lib``."""
     addresses: frozenset[str] = frozenset()
+    ipv6_beside: Mapping[str, str] = field(default_factory=dict)
+    """By IPv4 address: a permanent IPv6 address of the same interface."""
+    ssh_address: str = ""
+    """The host's IPv4 address at which SSH arrived, else that of its default route. Only observed on request."""
+    ipv6_default_route: bool = False
     routes: tuple[str, ...] = ()
     """Destinations in CIDR notation, of all routing tables, without default routes."""
     swap_mib: int = 0
@@ -196,6 +201,8 @@ class HostFacts:
     """The newest generation of its owner's records that the host was shown."""
     node_address: str = ""
     """The address with which kubeadm has set up the kubelet; empty: unknown."""
+    node_ipv6: str = ""
+    """Its second address, with dual stack."""
     journal: Mapping[str, JournalEntry] = field(default_factory=dict)
     """Latest entry of each step, in the order of the journal. Only this order tells which came first, because the host's clock may jump."""
     jobs: Mapping[str, JobFacts] = field(default_factory=dict)

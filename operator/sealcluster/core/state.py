@@ -50,6 +50,9 @@ class InventoryEntry(Record):
     user: str = "root"
     credentials_secret: str = ""
     node_ip: str = ""
+    node_ipv6: str = ""
+    moved_from: str = ""
+    """Set from the start of a move to another node address until its end: the address by which etcd knows the host."""
     leaving: bool = False
     """True once the removal has begun. The host is then drained and cleaned even if it returns to the spec."""
     drained: str = ""

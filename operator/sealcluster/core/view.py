@@ -126,19 +126,49 @@ class HostView:
         return self.spec.address if self.spec is not None else (self.entry.address if self.entry else "")
 
     @property
-    def node_ip(self) -> str:
-        """Address inside the cluster. A host keeps the one with which it joined, whatever the spec says.
+    def api_address(self) -> str:
+        """Address at which clients outside the cluster reach the host's API server. A DNS name is only for SSH."""
+        return self.address if self.address.rpartition(".")[2].isdigit() else self.node_ip
 
-        The host is asked first: an earlier release may have put another address on record.
+    @property
+    def node_ip(self) -> str:
+        """Address inside the cluster; empty while a new host that the spec gives by name has not answered.
+
+        A joined host has that of its kubelet until it is moved. It is asked first: an earlier release may have put another one on record.
         """
         recorded = (self.entry.node_ip or self.entry.address) if self.entry else ""
-        if self.facts is not None and (self.done(JOINED) or self.done(INITIALIZED)):
+        if self.facts is not None and self._member:
             recorded = self.facts.node_address or recorded
-        elif self.facts is not None and self.spec is not None:
+        elif self.facts is not None and self._given_ip:
             recorded = ""
-        if recorded or self.spec is None:
-            return recorded
-        return self.spec.node_ip or self.spec.address
+        return recorded or self._given_ip or (self.facts.ssh_address if self.facts is not None else "")
+
+    @property
+    def wanted_ip(self) -> str:
+        """Address inside the cluster by the spec. A host that is given by name keeps its own."""
+        return self._given_ip or self.node_ip
+
+    @property
+    def node_ipv6(self) -> str:
+        """IPv6 address inside the cluster, if that has dual stack; empty if none is known."""
+        return self.facts.node_ipv6 if self.facts is not None and self._member else self.wanted_ipv6
+
+    @property
+    def wanted_ipv6(self) -> str:
+        """That of the spec, else the one of the Node. It is chosen anew only together with the IPv4 address."""
+        given = self.spec.node_ipv6 if self.spec is not None else None
+        if given or self.facts is None:
+            return given or (self.entry.node_ipv6 if self.entry else "")
+        stays = self._member and self.wanted_ip == self.node_ip
+        return self.facts.node_ipv6 if stays else self.facts.ipv6_beside.get(self.wanted_ip, "")
+
+    @property
+    def _given_ip(self) -> str:
+        return "" if self.spec is None else self.spec.node_ip or ("" if self.spec.by_name else self.spec.address)
+
+    @property
+    def _member(self) -> bool:
+        return self.done(JOINED) or self.done(INITIALIZED)
 
     def done(self, step: str, digest: str | None = None) -> bool:
         """True if the host's journal has this step as done. False while the host is unreachable."""
@@ -281,8 +311,17 @@ class ClusterView:
     @cached_property
     def node_addresses(self) -> tuple[str, ...]:
         """Addresses inside the cluster of all hosts, also of those that are not claimed or not released yet. Sorted."""
-        recorded = (h.entry.node_ip for h in self.hosts.values() if h.entry is not None)
-        return tuple(sorted({*(h.node_ip for h in self.hosts.values()), *recorded} - {""}))
+        found = {address for h in self.hosts.values() for address in (*self.ips(h), *self.wanted_ips(h))}
+        recorded = (address for h in self.hosts.values() if h.entry is not None for address in (h.entry.node_ip, h.entry.node_ipv6))
+        return tuple(sorted({*found, *recorded} - {""}))
+
+    def ips(self, host: HostView) -> tuple[str, ...]:
+        """The host's addresses inside the cluster, one of each family."""
+        return (host.node_ip, host.node_ipv6) if self.spec.network.dual_stack else (host.node_ip,)
+
+    def wanted_ips(self, host: HostView) -> tuple[str, ...]:
+        """Those that it must have."""
+        return (host.wanted_ip, host.wanted_ipv6) if self.spec.network.dual_stack else (host.wanted_ip,)
 
     @cached_property
     def node_addresses_digest(self) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
-from sealcluster.api import BecomeMethod, Host, SealClusterSpec, SSHSettings
+from sealcluster.api import BecomeMethod, Host, Reason, SealClusterSpec, SSHSettings
 from sealcluster.api import HostKeyPolicy as Policy
 from sealcluster.api.ssh import effective_ssh
 from sealcluster.core.errors import SealError, TransientError
@@ -15,6 +15,7 @@ from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy, HostTarg
 from sealcluster.core.state import FirstKey, InventoryEntry, StateRecord
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.ports import Desired
+from sealcluster.render.fingerprint import fingerprint
 
 CACHE_SECONDS = 5.0
 
@@ -152,6 +153,14 @@ def ssh_secrets(spec: SealClusterSpec, state: StateRecord) -> frozenset[str]:
         references = (ssh.credentials_secret_ref, ssh.host_keys.known_hosts_secret_ref, bastion)
         names |= {str(reference.name) for reference in references if reference is not None}
     return frozenset(names - {""})
+
+
+def remedy_for_swap(error: SealError, state: StateRecord, host: Host | None) -> str:
+    """What to do if another host of the cluster has answered in the place of this one; empty otherwise."""
+    for other in state.inventory.values() if host is not None and error.reason == Reason.HOST_KEY_MISMATCH else ():
+        if host is not None and other.name != host.name and other.host_key and f"presented {fingerprint(other.host_key)}" in error.message:
+            return f"that is the key of {other.name}: set its address to {host.address}, and give {host.name} its own"
+    return ""
 
 
 def _bastions(spec: SealClusterSpec) -> Iterable[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from sealcluster.api import Reboot
+from sealcluster.api import Host, Reboot
 from sealcluster.core.key_files import SIGNING_FILES
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.view import INITIALIZED, JOINED, HostView
@@ -40,6 +40,7 @@ def facts_query(observer: Observer, name: str) -> FactsQuery:
         balancers=balancers,
         ports=ports,
         preflight=checked,
+        ssh_address=host.spec is not None and host.spec.by_name,
         reboot=observer.desired.spec.rollout.reboot is Reboot.IF_REQUIRED,
     )
 
@@ -53,8 +54,11 @@ def _join_targets(observer: Observer, host: HostView) -> tuple[tuple[str, int], 
     ports = join_ports(observer.desired.spec, control_plane=host.is_control_plane)
     serving = sorted((observer.cluster.ready_control_plane or {observer.state.init.host}) - {host.name})
     specs = (spec for spec in map(observer.host_spec, serving) if spec is not None)
-    addresses = [HostView(h.name, h, observer.state.inventory.get(h.name), observer.facts.get(h.name)).node_ip for h in specs]
-    return tuple((address, port) for address in addresses for port in ports)
+    return tuple((address, port) for spec in specs if (address := _node_ip(observer, spec)) for port in ports)
+
+
+def _node_ip(observer: Observer, spec: Host) -> str:
+    return HostView(spec.name, spec, observer.state.inventory.get(spec.name), observer.facts.get(spec.name)).node_ip
 
 
 def _joining_targets(observer: Observer, host: HostView) -> tuple[tuple[str, int], ...]:
@@ -63,8 +67,9 @@ def _joining_targets(observer: Observer, host: HostView) -> tuple[tuple[str, int
         return ()
     joining = (h for h in observer.desired.spec.hosts if str(h.name) != host.name and _may_join(observer, str(h.name)))
     return tuple(
-        (str(h.node_ip or h.address), port)
+        (address, port)
         for h in islice(joining, MAX_PROBED)
+        if (address := _node_ip(observer, h))
         for port in member_ports(observer.desired.spec, control_plane=h.is_control_plane)
     )
 

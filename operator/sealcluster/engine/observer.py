@@ -22,7 +22,7 @@ from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
-from sealcluster.engine.connections import FirstHostKeys, SecretCache, ssh_secrets, target
+from sealcluster.engine.connections import FirstHostKeys, SecretCache, remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.observations import Observation, ObservedFacts, make_view
 from sealcluster.engine.observed_certificates import judge_certificates
@@ -135,7 +135,7 @@ class Observer:
         view = self._control_plane_view()
         foreign = foreign_members(view)
         hosts = [h for h in view.joined_control_plane if h.name not in foreign]
-        endpoints = [Endpoint(h.name, h.address, port) for h in hosts]
+        endpoints = [Endpoint(h.name, h.api_address, port) for h in hosts]
         address = self.desired.spec.endpoint.address
         if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):
             endpoints.append(Endpoint("", str(address), port))
@@ -275,7 +275,8 @@ class Observer:
         boots = entry is not None and entry.drained_for_update and not terminal and now - observation.unreachable_since < BOOT_TIME
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())
         observation.retry_at = now + (min(pause, BOOT_POLL) if boots else pause)
-        observation.error = Problem(error.reason, error.message, name, CONNECT, error.remedy, terminal=terminal)
+        remedy = remedy_for_swap(error, self.state, self.host_spec(name)) or error.remedy
+        observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = None
         observation.track_pods(now)
 

@@ -45,6 +45,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": TOOLS,
         "MODULES": MODULES,
+        "WANT_ADDRESS": query.ssh_address,
         "WANT_ETCD": query.etcd,
         "WANT_CERTS": query.certificates,
         "WANT_PREFLIGHT": query.preflight,
@@ -71,6 +72,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
     owner = host_records.owner(texts.get("owner", ""))
     replies = [line.split() for line in lines("answers")]
     answers, refused = (frozenset((f[0], linux.integer(f[1])) for f in replies if len(f) == words) for words in (2, 3))
+    addresses = linux.addresses(lines("addresses"))
     return HostFacts(
         machine_id=_NOT_IN_IDS.sub("_", word("machine-id")),
         hostname=word("hostname", MAX_NAME),
@@ -85,8 +87,11 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         modules_missing=frozenset(lines("modules")),
         tools_missing=frozenset(lines("tools")),
         disks=linux.disks(lines("disks")),
-        addresses=linux.addresses(lines("addresses")),
-        routes=linux.routes(lines("routes"), lines("route-tables")),
+        addresses=addresses,
+        ipv6_beside=linux.ipv6_beside(lines("addresses")),
+        ssh_address=next((found for found in lines("own-addresses") if found in addresses and ":" not in found), ""),
+        ipv6_default_route=any(line.startswith("default ") for line in lines("routes-ipv6")),
+        routes=linux.routes(lines("routes"), [*lines("route-tables"), *lines("routes-ipv6")]),
         swap_mib=linux.integer(texts.get("swap", "")) // 1024,
         noexec=tuple(printable(line, MAX_LINE) for line in lines("noexec")[:MAX_LEFTOVERS]),
         occupied=tuple(printable(line, MAX_LINE) for line in lines("occupied")[:MAX_LEFTOVERS]),
@@ -106,6 +111,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         owner=owner,
         generation=host_records.generation(texts.get("generation", ""), owner),
         node_address=host_records.node_address(texts.get("kubelet-flags", "")),
+        node_ipv6=host_records.node_ipv6(texts.get("kubelet-flags", "")),
         fence=host_records.fence(texts.get("fence", "")),
         journal=journal,
         jobs=jobs,

@@ -52,6 +52,15 @@ def node_address(flags: str) -> str:
         return ""
 
 
+def node_ipv6(flags: str) -> str:
+    """The IPv6 address that follows it; empty if there is none."""
+    found = re.search(r"--node-ip=[0-9.]+,([0-9a-f:]+)", flags)
+    try:
+        return str(ipaddress.IPv6Address(found[1])) if found else ""
+    except ValueError:
+        return ""
+
+
 def journal_entry(line: str) -> JournalEntry | None:
     """Parse ``j1 <epoch> <state> <step> <digest> <attempt> <rc or -> .``; None for a line that a crash truncated."""
     words = line.split(" ")

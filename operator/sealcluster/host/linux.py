@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from sealcluster.core.facts import Disk
 
 MAX_DIGITS = 18
+_PASSING = frozenset({"temporary", "deprecated", "tentative", "dadfailed"})
 LARGEST_NETWORK = 8
 """Prefix length of the largest network that a site uses. A route to a larger one stands for the default route."""
 
@@ -68,6 +69,14 @@ def addresses(lines: list[str]) -> frozenset[str]:
     return frozenset(found)
 
 
+def ipv6_beside(lines: list[str]) -> dict[str, str]:
+    """By IPv4 address in ``ip -o addr show``: an IPv6 address of the same interface that will last, if possible a static one."""
+    usable = [line for line in lines if not _PASSING.intersection(line.split())]
+    found = [(line.split()[1], address) for line in sorted(usable, key=lambda line: " dynamic" in line) for address in addresses([line])]
+    best = {interface: address for interface, address in reversed(found) if ":" in address}
+    return {address: best[interface] for interface, address in found if ":" not in address and interface in best}
+
+
 def nameservers(lines: list[str]) -> tuple[str, ...]:
     """IPv4 addresses of the resolvers in resolv.conf. The C library uses three; a second file may add as many."""
     found = []
@@ -89,10 +98,10 @@ def _network(line: str) -> ipaddress.IPv4Network | None:
         return None
 
 
-def _network_of_table(line: str) -> ipaddress.IPv4Network | None:
+def _network_of_table(line: str) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
     """Lines of other types than unicast begin with the type, such as ``local`` or ``throw``. They lead to no network."""
     try:
-        return ipaddress.IPv4Network(line.split(maxsplit=1)[0])
+        return ipaddress.ip_network(line.split(maxsplit=1)[0])
     except (ValueError, IndexError):
         return None
 
@@ -103,7 +112,8 @@ def routes(main: list[str], tables: Sequence[str] = ()) -> tuple[str, ...]:
     Default routes are left out, also those that a VPN has split into parts such as 0.0.0.0/1 and 128.0.0.0/1.
     """
     networks = (*map(_network, main), *map(_network_of_table, tables))
-    return tuple(dict.fromkeys(str(network) for network in networks if network and network.prefixlen >= LARGEST_NETWORK))
+    sites = (n for n in networks if n and n.prefixlen >= LARGEST_NETWORK and not (n.version == 6 and n.is_link_local))
+    return tuple(dict.fromkeys(map(str, sites)))
 
 
 def dns_before_hosts_file(sources: str) -> bool:

@@ -14,6 +14,8 @@ from sealcluster.core.ports import Credentials
 
 CREDENTIAL_KEYS = ("username", "password", "ssh-privatekey", "passphrase", "ssh-certificate", "become-password")
 """The keys of `kubernetes.io/basic-auth` and `kubernetes.io/ssh-auth`, plus three of our own."""
+AGENT = "ssh-agent"
+"""Key with which the command line notes that the user's ssh-agent has keys for the hosts. The operator ignores it."""
 DOCKER_CONFIG_KEY = ".dockerconfigjson"
 
 
@@ -46,14 +48,17 @@ def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:
         raise missing(source, f"its key {key!r} is not UTF-8 text", "store UTF-8 text in it") from error
 
 
-def credentials(data: Mapping[str, bytes], source: str, version: str) -> Credentials:
+def credentials(data: Mapping[str, bytes], source: str, version: str, agent: str = "") -> Credentials:
     """Parse SSH credentials. A byte order mark, and a line break after a name or password, are removed.
 
-    Without `become-password`, sudo gets `password`.
+    Without `become-password`, sudo gets `password`. `agent`: socket of the user's ssh-agent.
     """
     found = {key: user_text.plain(text_of(data, key, source)) for key in CREDENTIAL_KEYS if data.get(key)}
     value = {key: text if key.startswith("ssh-") else text.rstrip("\r\n") for key, text in found.items()}
-    if not value.get("password") and not value.get("ssh-privatekey"):
+    agent = agent if data.get(AGENT) else ""
+    if not value.get("password") and not value.get("ssh-privatekey") and not agent:
+        if data.get(AGENT):
+            raise missing(source, "its key is in ssh-agent, and none runs", "start ssh-agent and add the key, or pass --key FILE")
         raise missing(
             source, "it has neither 'password' nor 'ssh-privatekey'", "add one of them (kubernetes.io/basic-auth or kubernetes.io/ssh-auth)"
         )
@@ -63,6 +68,7 @@ def credentials(data: Mapping[str, bytes], source: str, version: str) -> Credent
         private_key=value.get("ssh-privatekey"),
         passphrase=value.get("passphrase"),
         certificate=value.get("ssh-certificate"),
+        agent=agent,
         become_password=value.get("become-password") or value.get("password"),
         version=version,
     )

@@ -26,6 +26,7 @@ from sealcluster.phases.kubeconfig import Kubeconfig
 from sealcluster.phases.kubelet_certificates import KubeletCertificates
 from sealcluster.phases.load_balancer import LoadBalancer
 from sealcluster.phases.maintenance import Maintenance
+from sealcluster.phases.move_hosts import MoveHosts
 from sealcluster.phases.node_settings import NodeSettings
 from sealcluster.phases.preflight import Preflight
 from sealcluster.phases.pull_container_images import PullContainerImages
@@ -47,6 +48,7 @@ PHASES: tuple[Phase, ...] = (
     DistributeRegistry(),
     HostsFile(),
     Certificates(),
+    MoveHosts(),
     Bootstrap(),
     PullContainerImages(),
     InitControlPlane(),

@@ -30,10 +30,12 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
 from sealcluster.rules.conversion import PREPARE_JOB, needs_preparation, obstacles, prepare_job, reason_not_to_prepare
+from sealcluster.rules.disruption import max_unavailable
 from sealcluster.rules.etcd_snapshots import SCHEDULED_JOB
 from sealcluster.rules.foreign_cluster import ForeignCluster, refusal
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.inventory import current_entry, new_entry
+from sealcluster.rules.names import running_job
 from sealcluster.rules.requests import requested
 from sealcluster.rules.rollout_gate import closed_window, missing_approval
 
@@ -81,10 +83,17 @@ class Adopt(Phase):
         return PhasePlan(tuple(actions), tuple(self._problems(view)), done=done, total=len(view.desired))
 
     def _conversion(self, view: ClusterView) -> PhasePlan:
+        """A preparation may restart the kubelet, whose pods are then unready for a moment. So the hosts take turns."""
         actions = []
-        for host in (h for h in view.desired if h.foreign and view.desired_images(h)):
+        hosts = [h for h in view.desired if h.foreign and view.desired_images(h)]
+        busy = [h.name for h in hosts if running_job(h, PREPARE_JOB) or self.key(h.name, PREPARE) in view.running_keys]
+        for host in hosts:
             if needs_preparation(view, host):
-                actions.append(Action(self.name, PREPARE, host.name, "it is foreign", reason_not_to_prepare(view, host), job=PREPARE_JOB))
+                waiting_for = reason_not_to_prepare(view, host)
+                if not waiting_for and host.name not in busy and not view.failing(host):
+                    waiting_for = f"{busy[0]} to be prepared" if len(busy) >= max_unavailable(view) else ""
+                    busy.append(host.name)
+                actions.append(Action(self.name, PREPARE, host.name, "it is foreign", waiting_for, job=PREPARE_JOB))
             elif host.done(INIT_SCRIPT):
                 actions.append(Action(self.name, FINISH, host.name, "it runs the built-in image"))
         return PhasePlan(tuple(actions), total=len(actions))

@@ -14,7 +14,6 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.firewall import before_new_hosts
 from sealcluster.rules.inventory import current_entry, new_entry
-from sealcluster.rules.node_addresses import changed_addresses
 from sealcluster.rules.preflight import excluded, preflight
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
@@ -46,7 +45,7 @@ class Claim(Phase):
                 # A host that old records lack may be part of the cluster, and wait for its update.
                 waiting_for = firewalls if view.desired_images(host) else "the cluster images"
                 actions.append(Action(self.name, CLAIM, host.name, "it belongs to no cluster", waiting_for))
-        return PhasePlan(tuple(actions), tuple(changed_addresses(view, self.name)), done=done, total=len(view.desired))
+        return PhasePlan(tuple(actions), done=done, total=len(view.desired))
 
     @staticmethod
     def _claimed(view: ClusterView, host: HostView) -> bool:
@@ -67,7 +66,12 @@ class Claim(Phase):
         cluster = view.state.cluster_id
         await context.executor.run(
             host.name,
-            Job(CLAIMED, digest(cluster, host.name), ClaimOp(cluster, host.name, ports=reserved_ports(view)), timeout=60),
+            Job(
+                CLAIMED,
+                digest(cluster, host.name),
+                ClaimOp(cluster, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack),
+                timeout=60,
+            ),
             reason=Reason.HOST_CHANGE_FAILED,
         )
 

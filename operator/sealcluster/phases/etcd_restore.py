@@ -64,6 +64,7 @@ from sealcluster.rules.etcd_restore import (
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
 from sealcluster.rules.names import API_SERVER, PULL_IMAGES, running_job
+from sealcluster.rules.node_addresses import must_move
 from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 from sealcluster.rules.restore_checks import (
     earlier_version,
@@ -184,6 +185,8 @@ def _before_begin(view: ClusterView, request: str) -> str:
     no_images = view.problems or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
     if not (view.state.restore.running or view.images or not view.spec.images or no_images):
         return "the cluster images"  # they tell whether the control plane returns to an earlier version
+    if moving := next((h.name for h in view.control_plane if must_move(view, h) and not h.maintenance), ""):
+        return f"{moving} to move to its new address"
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
         return "the data of the running restore to be in place"
     return newer_kubelet(view) if earlier_version(view, request) else ""

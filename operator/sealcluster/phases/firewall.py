@@ -38,7 +38,8 @@ class Firewall(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the rules."""
         host = view.hosts[action.host]
-        op = OpenFirewall(view.node_addresses, str(view.spec.network.pod_subnet), public_port(view, host))
+        network = view.spec.network
+        op = OpenFirewall(view.node_addresses, network.pod_subnet, public_port(view, host), network.pod_subnet_ipv6 or "")
         job = Job(FIREWALL, rules_digest(view, host), op, timeout=120 + SECONDS_PER_HOST * len(op.addresses))
         await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
 

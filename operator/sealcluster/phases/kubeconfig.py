@@ -25,7 +25,7 @@ class Kubeconfig(Phase):
         if not view.initialized or view.pki is None:
             return PhasePlan(total=1)
         own = own_address(view)
-        ready = (h.address for h in view.serving_control_plane if h.name in view.cluster.ready_control_plane)
+        ready = (h.api_address for h in view.serving_control_plane if h.name in view.cluster.ready_control_plane)
         good = any(_server(view, address) in (view.kubeconfig or "") for address in ([own] if own else ready))
         due = is_due(view, view.kubeconfig_renewal) and not wrong_clock(view)
         if view.kubeconfig and ((good and not due) or view.leader is None):
@@ -42,7 +42,7 @@ class Kubeconfig(Phase):
         text = context.certs.kubeconfig(
             view.pki,
             view.name,
-            own_address(view) or view.leader.address,
+            own_address(view) or view.leader.api_address,
             int(view.spec.endpoint.port),
             view.server_name,
             certificate_policy(view),

@@ -121,7 +121,7 @@ def _trusted(view: ClusterView, host: HostView) -> str:
 
 def _own(host: HostView, request: ServingRequest) -> bool:
     """True if the certificate would be valid for this host only."""
-    return bool(request.names) and request.names <= {host.name, host.node_ip}
+    return bool(request.names) and request.names <= {host.name, host.node_ip, host.node_ipv6}
 
 
 def _outdated(view: ClusterView, host: HostView, request: ServingRequest) -> bool:

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
-from sealcluster.core.ops import ConnectKubelet, Job, PutFiles
+from sealcluster.core.ops import ConnectKubelet, Job, WriteBalancer
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView, HostView
 from sealcluster.phases.base import Context, Phase, provisioning
@@ -23,6 +23,7 @@ from sealcluster.rules.load_balancer import (
     balancer_answers,
     balancer_files,
     balancer_known,
+    balancer_manifest,
     balancer_written,
     other_manifests,
 )
@@ -30,6 +31,7 @@ from sealcluster.rules.load_balancer import (
 WRITE = ActionType("write", "write the load balancer", Stops.NOTHING)
 WAIT = ActionType("wait", "start the load balancer", Stops.NOTHING)
 CONNECT = ActionType("connect", "connect kubelet to the load balancer", Stops.NOTHING)
+WRITE_JOB = "load-balancer"
 _CRASH_REMEDY = "remove the cause on the worker, or correct spec.endpoint.loadBalancerImage; its kubelet starts the container again"
 _ADDRESS = re.compile(r"https://[\d.]+:")
 
@@ -50,8 +52,9 @@ class LoadBalancer(Phase):
             return PhasePlan(total=len(view.workers))
         for host in workers:
             own = balancer(view, host) != EXTERNAL
-            if own and not balancer_written(view, host):
-                actions.append(Action(self.name, WRITE, host.name, "its list of API servers differs"))
+            interrupted = host.facts is not None and WRITE_JOB in host.facts.journal and not host.done(WRITE_JOB)
+            if own and (interrupted or not balancer_written(view, host)):
+                actions.append(Action(self.name, WRITE, host.name, "its list of API servers differs", job=WRITE_JOB))
             elif own and not balancer_answers(view, host):
                 actions.append(Action(self.name, WAIT, host.name, "its pod is starting", "the load balancer to answer", watch=(host.name,)))
                 if host.facts is not None and host.facts.balancer_crash:
@@ -75,9 +78,8 @@ class LoadBalancer(Phase):
         files = balancer_files(view, host)
         remove = tuple(f"{MANIFESTS}/{m}" for m in other_manifests(view, host))
         identity = digest(*(part for f in files for part in (f.path, f.content)), *remove)
-        await context.executor.run(
-            host.name, Job("load-balancer", identity, PutFiles(files, remove), timeout=60), reason=Reason.HOST_CHANGE_FAILED
-        )
+        op = WriteBalancer(files, remove, balancer_manifest(view, host).removesuffix(".yaml"))
+        await context.executor.run(host.name, Job(WRITE_JOB, identity, op, timeout=120), reason=Reason.HOST_CHANGE_FAILED)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether every load balancer answers. Only its own worker can tell. Those of workers in maintenance do not matter."""

@@ -39,6 +39,7 @@ def clusterfile(view: ClusterView, *, ready: bool) -> str | None:
                     env=dict(h.spec.env) if h.spec else {},
                 )
                 for h in view.desired
+                if h.node_ip
             ),
             user=str(common.user),
             port=common.port,

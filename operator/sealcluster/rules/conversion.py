@@ -60,7 +60,7 @@ def _registry(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
     for host in view.registry_hosts:
         if serving and host.name not in serving:
             yield judged("registry", f"the images in the registry on {serving[0]} would be lost", f"give {serving[0]} the role registry")
-        elif not serving and view.spec.registry.port in cluster.hosts[host.name].facts.listening:
+        elif not serving and host.facts is not None and view.spec.registry.port in host.facts.listening:
             text = f"port {view.spec.registry.port} is in use, which the cluster's registry needs"
             yield judged("registry", text, "free it, or give the role registry to another host", host.name)
 

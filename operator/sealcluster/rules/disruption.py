@@ -19,11 +19,12 @@ from sealcluster.core.view import ClusterView, HostView
 from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_JOB, TRUST_JOB, distrustful
 from sealcluster.rules.names import JOIN_JOB, running_job
+from sealcluster.rules.node_addresses import MOVE_JOB
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (
     *(ETCD_PATCH, KUBEADM_UPGRADE, SETTINGS, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
-    *(RESTART_JOB, API_SERVER_JOB, TRUST_JOB),
+    *(RESTART_JOB, API_SERVER_JOB, TRUST_JOB, MOVE_JOB),
 )
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
 _STOPS_AT_ONCE = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.MEMBER})

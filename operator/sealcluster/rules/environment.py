@@ -39,8 +39,7 @@ def network_env(view: ClusterView) -> dict[str, str]:
     """The cluster's networks and the address of its API. They are part of no digest, so that clusters of earlier releases stay as they are."""
     network, endpoint = view.spec.network, view.spec.endpoint
     return {
-        "podSubnet": str(network.pod_subnet),
-        "serviceSubnet": str(network.service_subnet),
+        **network.subnets,
         "dnsDomain": str(network.dns_domain),
         "apiServerHost": str(endpoint.domain),
         "apiServerPort": str(endpoint.port),

@@ -36,7 +36,7 @@ def public_port(view: ClusterView, host: HostView) -> int:
 def rules_digest(view: ClusterView, host: HostView) -> str:
     """Identity of the rules that the host needs."""
     assert host.facts is not None
-    pods = str(view.spec.network.pod_subnet)
+    pods = ",".join(view.spec.network.pod_subnets)
     return digest(view.node_addresses_digest, pods, public_port(view, host), *host.facts.firewalls)
 
 

@@ -32,6 +32,7 @@ def _by_spec(view: ClusterView, host: HostView, entry: InventoryEntry) -> Invent
         user=str((host.spec.ssh.user if host.spec.ssh else None) or view.spec.ssh.user),
         credentials_secret=_secret_name(view, host),
         node_ip=host.node_ip,
+        node_ipv6=host.node_ipv6 if view.spec.network.dual_stack else "",
         registry=serves(view, host),
         clean=clean_scripts(view, host),
         clean_env=clean_env(view, host),

@@ -11,6 +11,7 @@ from sealcluster.render.kubeadm.components import choose_proxy_mode
 from sealcluster.render.kubeadm.documents import certificate_names, parse_documents, patches_directory
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments, NodeInputs, Taint, kubernetes_minor
 from sealcluster.rules.environment import host_env
+from sealcluster.rules.node_addresses import addresses_of_move
 
 KUBEADM_FILE = "etc/kubeadm.yml"
 AUDIT_POLICY = "statics/audit-policy.yml"
@@ -34,8 +35,8 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
         endpoint_port=int(spec.endpoint.port),
         bind_port=int(spec.endpoint.port),
         vip=str(spec.endpoint.vip),
-        pod_subnet=str(spec.network.pod_subnet),
-        service_subnet=str(spec.network.service_subnet),
+        pod_subnet=",".join(spec.network.pod_subnets),
+        service_subnet=",".join(spec.network.service_subnets),
         dns_domain=str(spec.network.dns_domain),
         proxy_mode=mode,
         extra_sans=tuple(map(str, (*spec.certificates.extra_sans, *filter(None, [spec.endpoint.address])))),
@@ -74,6 +75,7 @@ def node_inputs(view: ClusterView, host: HostView) -> NodeInputs:
         address=host.node_ip,
         cri_socket=_socket(env.get("SEALOS_SYS_CRI_ENDPOINT", "")),
         taints=taints,
+        ipv6=host.node_ipv6 if view.spec.network.dual_stack else "",
     )
 
 
@@ -106,15 +108,16 @@ def certificate_policy(view: ClusterView) -> CertificatePolicy:
 def node_identity(view: ClusterView, host: HostView) -> NodeIdentity:
     """Names in the certificates of a control-plane host. They do not include other hosts, so a new host does not change the certificates of the others."""
     names = certificate_names(cluster_inputs(view))
-    sans = tuple(dict.fromkeys((*names.api_server, host.node_ip, host.address)))
+    moving = addresses_of_move(view, host)
+    sans = tuple(dict.fromkeys((*names.api_server, host.node_ip, host.api_address, *moving)))
     initializes = not view.initialized and view.init_host is not None and view.init_host.name == host.name
     new = _before_kubeadm(view, host, INITIALIZED if initializes else JOINED)
     return NodeIdentity(
         host.name,
         host.node_ip,
         sans,
-        names.etcd_server,
-        names.etcd_peer,
+        (*names.etcd_server, *moving),
+        (*names.etcd_peer, *moving),
         new=new,
         super_admin=(initializes and new) or (host.facts is not None and "super-admin.conf" in host.facts.certificates),
     )

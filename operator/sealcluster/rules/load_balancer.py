@@ -51,10 +51,11 @@ def balancer_known(view: ClusterView, host: HostView) -> bool:
     """
     if host.facts is None:
         return False
-    return bool(_images(view, host)) or balancer(view, host) == EXTERNAL or _manifest(view, host) in host.facts.pod_images
+    return bool(_images(view, host)) or balancer(view, host) == EXTERNAL or balancer_manifest(view, host) in host.facts.pod_images
 
 
-def _manifest(view: ClusterView, host: HostView) -> str:
+def balancer_manifest(view: ClusterView, host: HostView) -> str:
+    """File name of the load balancer's static pod."""
     return LVSCARE_MANIFEST if balancer(view, host) == LVSCARE else HAPROXY_MANIFEST
 
 
@@ -74,7 +75,7 @@ def balancer_answers(view: ClusterView, host: HostView) -> bool:
     """True if the worker reached the API through its own load balancer at the last observation."""
     if host.facts is None:
         return False
-    return _manifest(view, host) in host.facts.manifests and balancer_target(view, host) in host.facts.answers
+    return balancer_manifest(view, host) in host.facts.manifests and balancer_target(view, host) in host.facts.answers
 
 
 def balancer_image(view: ClusterView, host: HostView) -> str:
@@ -85,7 +86,7 @@ def balancer_image(view: ClusterView, host: HostView) -> str:
     if view.spec.endpoint.load_balancer_image:
         return str(view.spec.endpoint.load_balancer_image)
     if host.facts is not None and not _images(view, host):
-        return host.facts.pod_images[_manifest(view, host)]
+        return host.facts.pod_images[balancer_manifest(view, host)]
     if balancer(view, host) == LVSCARE:
         labelled = [i.labels["image"] for i in _images(view, host) if "image" in i.labels]
         if not labelled:

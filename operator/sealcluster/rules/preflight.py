@@ -256,12 +256,12 @@ def _network(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Ch
     here = host.node_ip in facts.addresses
     yield Check(
         host.name, "address", ok=here, value=host.node_ip,
-        message=f"{host.node_ip} is not an address of the host", remedy="set nodeIP to the address that the other hosts use",
+        message=f"{host.node_ip or host.address} is not an address of the host", remedy="set nodeIP to the address that the other hosts use",
     )  # fmt: skip
     if not _fresh(view, host, facts):
         return
-    for label, subnet in (("podSubnet", view.spec.network.pod_subnet), ("serviceSubnet", view.spec.network.service_subnet)):
-        clash = next((r for r in (*facts.routes, *sorted(facts.addresses)) if "." in r and _overlap(r, str(subnet))), None)
+    for label, subnet in view.spec.network.subnets.items():
+        clash = next((r for r in (*facts.routes, *sorted(facts.addresses)) if _overlap(r, subnet)), None)
         kind = "the address" if clash in facts.addresses else "a route to"
         yield Check(
             host.name, f"{label.lower()}-routes", ok=clash is None, value=clash or "",
@@ -283,7 +283,7 @@ def _control_plane_address(view: ClusterView, host: HostView, facts: HostFacts) 
     if not address or not host.is_control_plane or not _fresh(view, host, facts) or not facts.routes:
         return  # routes are observed until the host is in the inventory. Its claim may have been interrupted after that
     used = address in facts.addresses or any(found == address for found, _ in facts.answers | facts.refused)
-    inside = any("." in route and _overlap(route, address) for route in facts.routes)
+    inside = any(_overlap(route, address) for route in facts.routes)
     yield Check(
         host.name, "control-plane-address", ok=inside and not used, value=address,
         message=f"spec.endpoint.address {address} is {'used by a machine already' if used else 'in no network of the host'}",
@@ -360,7 +360,7 @@ def _first_address(subnet: str) -> str:
 @lru_cache(1024)
 def _overlap(route: str, subnet: str) -> bool:
     """Cached: most hosts of a cluster have the same routes."""
-    return ipaddress.ip_network(route, strict=False).overlaps(ipaddress.ip_network(subnet))
+    return (":" in route) == (":" in subnet) and ipaddress.ip_network(route, strict=False).overlaps(ipaddress.ip_network(subnet))
 
 
 _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]], ...] = (

@@ -104,4 +104,21 @@ def _balancer_image(view: ClusterView, host: HostView, facts: HostFacts) -> Iter
         )  # fmt: skip
 
 
-LATER_NEEDS = (_kubeadm_tools, _swap, _executable, _data_directories, _name_sources, _balancer_image)
+def _dual_stack(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    if not view.spec.network.dual_stack or view.joined(host):
+        return
+    if host.node_ipv6 not in facts.addresses:
+        lacks = f"{host.node_ipv6} is not an address of the host"
+        yield Check(
+            host.name, "address-ipv6", ok=False, value=host.node_ipv6,
+            message=lacks if host.node_ipv6 else f"the interface with {host.node_ip} has no permanent IPv6 address, which dual stack needs",
+            remedy="give the host an IPv6 address that the other hosts reach, or name it in nodeIPv6",
+        )  # fmt: skip
+    if host.entry is None and not facts.ipv6_default_route:  # routes are observed until the host is in the inventory
+        yield Check(
+            host.name, "route-ipv6", ok=False, message="the host has no default route for IPv6, so it would not reach IPv6 Services",
+            remedy="add one, by router advertisements or in the host's network configuration",
+        )  # fmt: skip
+
+
+LATER_NEEDS = (_dual_stack, _kubeadm_tools, _swap, _executable, _data_directories, _name_sources, _balancer_image)

@@ -31,7 +31,8 @@ def connection_lost(host: str, doing: str) -> TransientError:
 def login_failure(host: str, where: str, credentials: Credentials, error: Exception) -> SealError:
     """The error for an exception of `asyncssh.connect`. Host key failures are handled in `link`."""
     if isinstance(error, asyncssh.PermissionDenied):
-        offered = [name for name, value in (("key", credentials.private_key), ("password", credentials.password)) if value]
+        kinds = {"key": credentials.private_key, "keys of ssh-agent": credentials.agent, "password": credentials.password}
+        offered = [name for name, value in kinds.items() if value]
         return TerminalError(
             f"logging in to host {host} at {where} as {credentials.user}: permission denied ({' and '.join(offered)} offered)",
             reason="AuthenticationFailed",

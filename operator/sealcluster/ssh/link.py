@@ -11,7 +11,7 @@ import asyncssh
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.ssh.errors import login_failure, unreachable
 from sealcluster.ssh.host_keys import KeyWatcher, Trust, line_of
-from sealcluster.ssh.login import login_options
+from sealcluster.ssh.login import agent_keys, login_options
 from sealcluster.ssh.settings import SshCounters, SshSettings
 
 
@@ -113,7 +113,8 @@ class Link:
 
         tunnel = await self.bastion._tunnel() if self.bastion else ()
         try:
-            async with asyncio.timeout(settings.connect_timeout + settings.login_timeout):
+            async with asyncio.timeout(settings.connect_timeout + settings.login_timeout), agent_keys(self.name, self._credentials) as keys:
+                options["client_keys"] += keys
                 live = await asyncssh.connect(
                     self._address,
                     self._port,

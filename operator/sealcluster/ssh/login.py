@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 from typing import Any
 
 import asyncssh
@@ -13,9 +15,9 @@ from sealcluster.core.ports import Credentials
 def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     """Keyword arguments for `asyncssh.connect`. They turn off the agent, default keys and configuration files of the local machine."""
     keys: list[Any] = []
-    if credentials.private_key:
+    if credentials.private_key and not (credentials.agent and _locked(credentials)):
         keys.append(_keypair(host, credentials))
-    if not keys and credentials.password is None:
+    if not keys and credentials.password is None and not credentials.agent:
         raise TerminalError(
             f"logging in to host {host}: the credentials contain neither a private key nor a password",
             reason="AuthenticationFailed",
@@ -32,6 +34,34 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
         "preferred_auth": ["publickey", "keyboard-interactive", "password"],
         "disable_trivial_auth": True,
     }
+
+
+@asynccontextmanager
+async def agent_keys(host: str, credentials: Credentials) -> AsyncIterator[Sequence[Any]]:
+    """The keys of the user's ssh-agent, which signs with them inside this context. It is not forwarded to the host."""
+    if not credentials.agent:
+        yield ()
+        return
+    async with asyncssh.SSHAgentClient(credentials.agent) as agent:
+        try:
+            keys, cause = await agent.get_keys(), "it has no keys"
+        except (OSError, ValueError) as error:
+            keys, cause = (), str(error)
+        if not keys and credentials.password is None and (not credentials.private_key or _locked(credentials)):
+            text, remedy = f"asking ssh-agent for the key of host {host}: {cause}", "add the key with ssh-add, or pass --key FILE"
+            raise TerminalError(text, reason="AuthenticationFailed", host=host, remedy=remedy)
+        yield keys
+
+
+def _locked(credentials: Credentials) -> bool:
+    """True for a key whose passphrase is not given. People then have it in their agent."""
+    if credentials.passphrase:
+        return False
+    try:
+        asyncssh.import_private_key(credentials.private_key or "")
+    except ValueError as error:
+        return "assphrase must be specified" in str(error)
+    return False
 
 
 def _keypair(host: str, credentials: Credentials) -> Any:

@@ -103,7 +103,7 @@ class Report:
         may be those of another cluster."""
         if own := own_address(self.view):
             return self._url(own) if self.view.cluster.address_serves else None
-        return self._url(self.view.leader.address) if self.view.leader is not None else None
+        return self._url(self.view.leader.api_address) if self.view.leader is not None else None
 
     def _url(self, address: str) -> str | None:
         return f"https://{address}:{self.view.spec.endpoint.port}" if address and self.view.initialized else None

@@ -62,3 +62,14 @@ def mount():
             return folder
 
         yield at
+
+
+@pytest.fixture
+def kubelet_that_restarts(m1):
+    """A kubelet that listens as soon as it is restarted. The file /calls lists what systemctl was asked to do with it."""
+    others = (m1.box.bin / "systemctl").read_text().partition("\n")[2]
+    own = f'*NRestarts*) echo 0; exit ;; stop*kubelet* | restart*kubelet*) echo "$*" >>{m1.box.root}/calls; exit ;; *kubelet*) exit ;;'
+    m1.box.tool("systemctl", f"#!/bin/sh\ncase $* in {own} esac\n{others}")
+    m1.file("/proc/net").unlink()
+    m1.file("/proc/net").mkdir()
+    m1.file("/proc/net/tcp").write_text("0: 0100007F:2808 00000000:0000 0A\n")

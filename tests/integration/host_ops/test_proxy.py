@@ -6,7 +6,7 @@ from pathlib import Path
 import sealcluster
 from sshkit.ops import done
 
-SNIPPET = Path(sealcluster.__file__).parent / "images/builtin/recipes/r1/kubernetes/etc/no-proxy.sh"
+SNIPPET = Path(sealcluster.__file__).parent / "images/builtin/recipes/r2/kubernetes/etc/no-proxy.sh"
 
 
 async def test_the_names_of_the_cluster_are_added_to_no_proxy(m1):

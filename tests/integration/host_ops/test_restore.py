@@ -1,5 +1,7 @@
 """Two hosts with a real etcd go back to a snapshot. A stand-in for the kubelet starts what the manifests say."""
 
+import contextlib
+import itertools
 import json
 import os
 import shutil
@@ -61,10 +63,24 @@ exec @REAL@ --endpoints=@CLIENT@ "$@"
 """
 
 
+_PORTS = itertools.count(12379)
+"""Below the range of outgoing connections, one of which could take a port while its etcd is stopped."""
+
+
 def free_url():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"http://127.0.0.1:{probe.getsockname()[1]}"
+    for port in _PORTS:
+        with socket.socket() as probe, contextlib.suppress(OSError):  # in use: the next one is tried
+            probe.bind(("127.0.0.1", port))
+            return f"http://127.0.0.1:{port}"
+    raise AssertionError("no port is free")
+
+
+def text_of(file):
+    """None if it is missing. A job may remove it at any moment."""
+    try:
+        return file.read_text()
+    except FileNotFoundError:
+        return None
 
 
 class Kubelet(threading.Thread):
@@ -78,7 +94,7 @@ class Kubelet(threading.Thread):
     def run(self):
         manifest = self.root / "etc/kubernetes/manifests/etcd.yaml"
         while not self.stopped:
-            text = manifest.read_text() if manifest.exists() else None
+            text = text_of(manifest)
             if text != self.text or (text and self.process.poll() is not None):
                 self.end()
                 self.text = text
@@ -141,8 +157,14 @@ class Host:
         command = [self.etcdctl, f"--endpoints={self.client}", "--command-timeout=3s", *words]
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
+    def insist(self, *words):
+        """Asks until etcd answers. It does not during an election, which a busy computer causes."""
+        answers = []
+        wait_for(lambda: answers.append(self.ask(*words)) or answers[-1].returncode == 0, f"etcd to {words[0]}", 60)
+        return answers[-1].stdout
+
     def value(self, key):
-        return self.ask("get", key, "--print-value-only").stdout.strip()
+        return self.insist("get", key, "--print-value-only").strip()
 
     def healthy(self):
         return self.ask("endpoint", "health").returncode == 0
@@ -168,10 +190,10 @@ async def pair(tmp_path, request):
 async def test_two_hosts_go_back_to_a_snapshot(pair):
     m1, m2 = pair
     wait_for(lambda: m1.healthy() and m2.healthy(), "etcd to answer", 60)
-    m1.ask("put", "kept", "yes")
+    m1.insist("put", "kept", "yes")
     await done(m1.made, TakeSnapshot("v1.34.4", 5))
     revision = (await m1.made.port_.facts(FactsQuery())).snapshots[0].revision
-    m1.ask("put", "lost", "yes")
+    m1.insist("put", "lost", "yes")
     shutil.rmtree(m2.made.file("/var/lib/etcd/member"))
     os.kill(m2.kubelet.process.pid, signal.SIGKILL)
 
@@ -187,14 +209,14 @@ async def test_two_hosts_go_back_to_a_snapshot(pair):
     wait_for(m1.healthy, "the restored etcd to answer", 60)
     assert m1.manifests() == {"etcd", *OTHERS}
     assert (m1.value("kept"), m1.value("lost")) == ("yes", "")
-    m1.ask("put", "new", "yes")
+    m1.insist("put", "new", "yes")
     assert m1.made.file("/var/lib/etcd/member.before-restore").exists()
     await done(m1.made, RestoreSnapshot(revision))
     assert m1.value("new") == "yes", "a second run after the end changes nothing"
 
     for _ in range(2):
         await done(m1.made, EtcdMember("add", m2.peer))
-    listed = [line.split(", ") for line in m1.ask("member", "list", "-w", "simple").stdout.splitlines()]
+    listed = [line.split(", ") for line in m1.insist("member", "list", "-w", "simple").splitlines()]
     assert len(listed) == 2
     new = next(line[0] for line in listed if line[3] == m2.peer)
     start = StartEtcdMember((("m1", m1.peer), ("m2", m2.peer)))
@@ -203,7 +225,7 @@ async def test_two_hosts_go_back_to_a_snapshot(pair):
     aside.mkdir()
     (aside / "emptied").touch()
     (aside / "etcd.yaml").write_text(m2.made.file("/etc/kubernetes/manifests/etcd.yaml").read_text())
-    wait_for(m2.made.file("/var/lib/etcd/member").exists, "the new member to begin")
+    wait_for(m2.made.file("/var/lib/etcd/member").exists, "the new member to begin", 60)
     await done(m2.made, start)
     assert m2.made.file("/var/lib/etcd/member").exists(), "its new data stay"
     await done(m1.made, EtcdMember("promote", new))
@@ -212,7 +234,7 @@ async def test_two_hosts_go_back_to_a_snapshot(pair):
     assert m2.manifests() == {"etcd", *OTHERS}
     facts = await m2.made.port_.facts(FactsQuery())
     assert facts.static_pods["etcd.yaml"].actual == facts.static_pods["etcd.yaml"].written, "no drift"
-    header = m2.ask("get", "kept", "-w", "json").stdout
+    header = m2.insist("get", "kept", "-w", "json")
     assert int(header.partition('"revision":')[2].partition(",")[0]) > 1_000_000_000, "watchers must notice"
 
 
@@ -230,7 +252,7 @@ async def alone(tmp_path):
         host.start(f"m1={host.peer}", "")
         try:
             wait_for(host.healthy, "etcd to answer", 60)
-            host.ask("put", "kept", "yes")
+            host.insist("put", "kept", "yes")
             yield host
         finally:
             host.stop("")
@@ -269,10 +291,10 @@ async def test_every_restore_ends_above_all_revisions_and_keeps_the_data_from_be
         file.chmod(0o755)
     alone.ask("compact", "--physical", str(revision_now(alone)))
     earlier = await take(alone)
-    alone.ask("put", "later", "yes")
+    alone.insist("put", "later", "yes")
     later = await take(alone)
     for request, revision, value in (("a", later, "yes"), ("b", earlier, "")):
-        alone.ask("put", "lost", "yes")
+        alone.insist("put", "lost", "yes")
         seen = revision_now(alone)
         await restore(alone, request, revision)
         assert revision_now(alone) > seen
@@ -285,7 +307,7 @@ async def test_every_restore_ends_above_all_revisions_and_keeps_the_data_from_be
 
 async def test_a_restore_that_was_prepared_can_be_aborted_and_needs_its_snapshot_no_more(alone):
     revision = await take(alone)
-    alone.ask("put", "later", "yes")
+    alone.insist("put", "later", "yes")
     for op in (PrepareRestore(revision), StopControlPlane(), ResumeControlPlane(), ResumeControlPlane()):
         assert (await step(alone, "a", op)).rc == 0
     wait_for(lambda: alone.value("later") == "yes", "etcd to answer with its old data", 60)

@@ -22,6 +22,7 @@ class NodeConfig:
     address: str
     taints: tuple[Taint, ...] | None
     """None: use kubeadm's default."""
+    ipv6: str = ""
 
     def effective_taints(self, *, control_plane: bool) -> tuple[Taint, ...]:
         """Taints that the Node gets."""
@@ -70,8 +71,8 @@ def _node(document: dict[str, Any], endpoint: dict[str, Any], hostname: str, add
     taints = None if raw is None else tuple((t["key"], t.get("value") or "", t["effect"]) for t in raw)
     raw_flags = registration.get("kubeletExtraArgs") or {}
     flags = raw_flags if isinstance(raw_flags, dict) else {flag["name"]: flag["value"] for flag in raw_flags}
-    address = endpoint.get("advertiseAddress") or flags.get("node-ip") or address
-    return NodeConfig(registration.get("name") or hostname, address, taints)
+    ipv4, _, ipv6 = flags.get("node-ip", "").partition(",")
+    return NodeConfig(registration.get("name") or hostname, endpoint.get("advertiseAddress") or ipv4 or address, taints, ipv6)
 
 
 def _split(endpoint: str, default: str) -> tuple[str, int]:

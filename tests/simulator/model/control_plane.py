@@ -9,7 +9,7 @@ from functools import lru_cache
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
-from simulator.model import expiry
+from simulator.model import certificate_texts, expiry
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
 from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
@@ -87,7 +87,8 @@ class ControlPlanes:
     def etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         """True if this member runs on this machine with its own data."""
         valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
-        return valid and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
+        binds = all(self.network.at(address) is machine for address in machine.node_ips[:1])
+        return valid and binds and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
 
     def etcd_healthy(self, machine: Machine, kube: ModelKube, now: float) -> bool:
         """True if the member on this machine answers reads that need a quorum."""
@@ -97,16 +98,26 @@ class ControlPlanes:
             return False
         if member.learner or not etcd.quorum():
             return False
-        return self._reaches_majority(machine, etcd, now)
+        return self._reaches_majority(machine, member, etcd, now)
 
-    def _reaches_majority(self, machine: Machine, etcd: EtcdCluster, now: float) -> bool:
+    def _reaches_majority(self, machine: Machine, member: Member, etcd: EtcdCluster, now: float) -> bool:
         voters = etcd.voters()
         seen = 0
         for voter in voters:
             other = self.network.named.get(voter.machine)
             if other is not None and self._peers(machine, other) and self.etcd_runs(other, voter, now):
-                seen += 1
+                # A member that can open a connection to another one uses it in both directions.
+                seen += other is machine or self._dials(machine, voter, other) or self._dials(other, member, machine)
         return seen > len(voters) // 2
+
+    def _dials(self, source: Machine, member: Member, target: Machine) -> bool:
+        """True if the member's URL leads to where it listens, and its certificate is for that URL."""
+        address, _, port = member.peer_url.removeprefix("https://").partition(":")
+        boot, redirects = source.redirects
+        reached = redirects.get(address, address) if boot == source.boots else address
+        if port != "2380" or target.node_ips[:1] not in ([], [reached]):
+            return False
+        return reached == address or {address, reached} <= set(certificate_texts.read(target.files.text(f"{PKI}/etcd/peer.crt"))["sans"])
 
     def held_address(self, machine: Machine, now: float) -> str:
         """The control plane's own address, if this machine has it now. The leader of etcd has it, and leads while its API server answers."""
@@ -212,6 +223,10 @@ class ControlPlanes:
             node.seen_at = now
             node.version = kubelet_version(machine) or kube.version
             node.boot_id = machine.boot_id if machine else ""
+            if machine and node.addresses and machine.node_ips and not node.addresses.issuperset(machine.node_ips):
+                node.addresses = frozenset({node.name, *machine.node_ips})
+                if kube.serving_bootstrap:
+                    kube.request_serving_certificate(node.name, node.addresses)
             if machine and kube.cni and node.pod_subnet:
                 machine.connect_pods(node.pod_subnet)
         if not kube.cni if beats else now - node.seen_at > NODE_GRACE:

@@ -90,6 +90,13 @@ class EtcdCluster:
             raise EtcdRefused("etcdserver: can only promote a learner member which is in sync with leader")
         member.learner = False
 
+    def update(self, member: Member, peer_url: str) -> None:
+        """Change a member's URL. Raises `EtcdRefused`."""
+        self._need_quorum()
+        if any(other.peer_url == peer_url for other in self.members.values() if other is not member):
+            raise EtcdRefused("etcdserver: Peer URLs already exists")
+        member.peer_url = peer_url
+
     def remove(self, member_id: str) -> None:
         """Remove a member. Refused if it would cost the quorum, like etcd's strict reconfiguration check. Raises `EtcdRefused`."""
         self._need_quorum()

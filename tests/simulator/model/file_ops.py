@@ -23,6 +23,7 @@ from sealcluster.core.ops import (
     RestoreManifests,
     RunScript,
     StartUnits,
+    WriteBalancer,
     WriteHosts,
 )
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
@@ -90,8 +91,9 @@ async def run_script(run: Execution, op: RunScript) -> None:
     await run.spend(0.4)
 
 
+@simulates(WriteBalancer, seconds=(0.05, 0.4))
 @simulates(PutFiles, seconds=(0.05, 0.4))
-async def put_files(run: Execution, op: PutFiles) -> None:
+async def put_files(run: Execution, op: PutFiles | WriteBalancer) -> None:
     """Write managed files and record their digests. Delete removed ones."""
     await run.spend(1.0)
     for file in op.files:
@@ -169,7 +171,7 @@ async def install_certificates(run: Execution, op: InstallCertificates) -> None:
 
 @simulates(EtcdMember, seconds=(0.2, 2.0))
 async def etcd_member(run: Execution, op: EtcdMember) -> None:
-    """``etcdctl member remove``, ``promote`` or ``add`` through the member on this machine."""
+    """``etcdctl member remove``, ``promote``, ``update`` or ``add`` through the member on this machine."""
     planes = run.world.control_planes
     kube = planes.of(run.machine)
     if kube is None or not planes.etcd_healthy(run.machine, kube, run.now):
@@ -182,6 +184,8 @@ async def etcd_member(run: Execution, op: EtcdMember) -> None:
                 kube.etcd.remove(op.member_id)
                 if not kube.etcd.quorum():
                     run.world.violate(f"{run.machine.name}: removing etcd member {op.member_id} cost the quorum")
+            elif op.action == "update" and member is not None:
+                kube.etcd.update(member, op.url)
             elif op.action == "add":
                 other = run.world.network.at(op.member_id.removeprefix("https://").rpartition(":")[0])
                 assert other is not None

@@ -46,6 +46,7 @@ EXCLUSIVE = frozenset(
         "RestoreSnapshot",
         "StartEtcdMember",
         "Reboot",
+        "MoveHost",
     }
 )
 """Operations next to which no other may run."""

@@ -5,7 +5,16 @@ from __future__ import annotations
 import sys
 
 from sealcluster.core.ops import JobResult
-from simulator.model import authority_ops, content_ops, etcd_ops, file_ops, firewall_ops, foreign, kubeadm  # noqa: F401 - they fill MODELS
+from simulator.model import (  # noqa: F401 - they fill MODELS
+    address_ops,
+    authority_ops,
+    content_ops,
+    etcd_ops,
+    file_ops,
+    firewall_ops,
+    foreign,
+    kubeadm,
+)
 from simulator.model.execution import MODELS, Execution, Failed
 from simulator.model.files import DiskFull
 

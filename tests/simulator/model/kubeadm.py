@@ -113,12 +113,13 @@ def write_kubelet_config(machine: Machine, *, hardened: bool) -> None:
 def _add_node(kube: ModelKube, node: configs.NodeConfig, machine: Machine, taints: tuple[Taint, ...], *, control_plane: bool) -> None:
     """Register the Node. Its kubelet then asks for a serving certificate, if the cluster's configuration says so."""
     added = kube.add_node(node.name, machine.name, control_plane=control_plane, taints=taints, arch=machine.hardware.arch)
-    former, added.addresses = added.addresses, frozenset({node.name, node.address})
+    ips = [node.address, *filter(None, [node.ipv6])]
+    former, added.addresses = added.addresses, frozenset({node.name, *ips})
     life = {"begins": true_time(), "expires": true_time() + kube.signing_duration}
     certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **life)
     machine.files.write(KUBELET_CERTIFICATE, certificate.encode(), 0o600)
     machine.files.write(KUBELET_AUTHORITY, kube.ca.encode())
-    machine.files.write(KUBELET_FLAGS, f"--node-ip={node.address}".encode())
+    machine.files.write(KUBELET_FLAGS, f"--node-ip={','.join(ips)}".encode())
     if kube.serving_bootstrap:
         kube.request_serving_certificate(node.name, former or added.addresses)  # kubelet reads them from its Node
 

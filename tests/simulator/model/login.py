@@ -6,6 +6,7 @@ import hashlib
 
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.ports import HostKeyPolicy, HostTarget
+from sealcluster.render.fingerprint import fingerprint
 from simulator.model.machine import Machine
 from simulator.model.network import Network
 
@@ -49,7 +50,7 @@ def _check_key(shown: str, address: str, policy: HostKeyPolicy, host: str) -> No
         known = policy.pinned == shown
         if not known:
             raise TerminalError(
-                "checking the host key: it differs from the recorded one",
+                f"checking the host key: the host presented {fingerprint(shown)}, which differs from the recorded one",
                 reason="HostKeyMismatch",
                 host=host,
                 remedy="find out why the key changed",

@@ -39,6 +39,8 @@ class Login:
     user: str = "root"
     password: str | None = "secret"
     private_key: str | None = None
+    agent: str = ""
+    """Socket of an ssh-agent that has a key of the user."""
     sudo: bool = True
     sudo_password: str | None = None
     """None: sudo needs no password."""
@@ -49,7 +51,7 @@ class Login:
             return False
         by_password = self.password is not None and credentials.password == self.password
         by_key = self.private_key is not None and credentials.private_key == self.private_key
-        return by_password or by_key
+        return by_password or by_key or (bool(self.agent) and credentials.agent == self.agent)
 
     def becomes_root(self, credentials: Credentials) -> bool:
         """True if sudo works with these credentials."""
@@ -74,6 +76,8 @@ class Hardware:
     tools_missing: frozenset[str] = frozenset()
     disks: dict[str, Disk] = field(default_factory=lambda: {"/": Disk(100_000, 80_000), "/var/lib": Disk(100_000, 80_000)})
     routes: tuple[str, ...] = ()
+    ipv6: str = ""
+    """Its IPv6 address. With one, it also has a default route of that family."""
     swap_mib: int = 0
     noexec: tuple[str, ...] = ()
     nameservers: tuple[str, ...] = ("10.0.0.2",)
@@ -121,6 +125,9 @@ class Machine:
     firewall: str = ""
     """`firewalld` or `ufw`. It lets in nothing but SSH and what `firewall_rules` allow."""
     firewall_rules: OpenFirewall | None = None
+
+    redirects: tuple[int, dict[str, str]] = (0, {})
+    """The boot in which its connections to peers of etcd were redirected, and the new addresses by the former ones."""
 
     powered: bool = True
     boots: int = 1
@@ -195,6 +202,12 @@ class Machine:
     def hosts_text(self) -> str:
         """Content of /etc/hosts."""
         return self.files.text(etc_hosts.PATH)
+
+    @property
+    def node_ips(self) -> list[str]:
+        """Addresses with which its kubelet and its static pods are set up; none before that."""
+        flags = self.files.text(KUBELET_FLAGS)
+        return flags.removeprefix("--node-ip=").split(",") if flags else []
 
     def change_host_key(self) -> None:
         """Create another host key, as a reinstallation does."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from simulator.model import etc_hosts
@@ -33,6 +33,8 @@ class Network:
     """The bastion's host key."""
     external: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """Addresses of external load balancers, with their backend addresses."""
+    names: dict[str, str] = field(default_factory=dict)
+    """Addresses by DNS name."""
     _named: dict[str, Machine] | None = None
     _addresses: dict[str, frozenset[str]] | None = None
 
@@ -40,6 +42,14 @@ class Network:
         """Give a machine an address."""
         self.machines[address] = machine
         self._named = self._addresses = None
+
+    def renumber(self, addresses: Sequence[tuple[Machine, str]]) -> None:
+        """Give each machine this address instead of its own, all at once."""
+        for machine, _ in addresses:
+            del self.machines[machine.address]
+        for machine, address in addresses:
+            machine.address = address
+            self.put(address, machine)
 
     @property
     def named(self) -> Mapping[str, Machine]:
@@ -59,8 +69,8 @@ class Network:
         return frozenset(address for address in addresses if self.machines[address] is machine)
 
     def at(self, address: str) -> Machine | None:
-        """The machine with this address."""
-        return self.machines.get(address)
+        """The machine with this address or DNS name."""
+        return self.machines.get(self.names.get(address, address))
 
     def operator_reaches(self, machine: Machine) -> bool:
         """True if the operator can reach this machine."""

@@ -11,7 +11,7 @@ from simulator.model import certificate_texts, etc_hosts
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
-from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, KUBELET_FLAGS, MANIFESTS, REBOOT_REQUIRED, Machine
+from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
 from simulator.model.world import ModelWorld
 
 PROBE = 2.0
@@ -60,7 +60,10 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         disks=machine.disks(),
         addresses=world.network.addresses_of(machine)
         | ({bridge} if since == (machine.boots, machine.era) else frozenset())
-        | frozenset(filter(None, [world.control_planes.held_address(machine, now)])),
+        | frozenset(filter(None, [world.control_planes.held_address(machine, now), hardware.ipv6])),
+        ipv6_beside={machine.address: hardware.ipv6} if hardware.ipv6 else {},
+        ipv6_default_route=query.preflight and bool(hardware.ipv6),
+        ssh_address=machine.address if query.ssh_address else "",
         routes=hardware.routes if query.preflight else (),
         swap_mib=hardware.swap_mib if query.preflight else 0,
         noexec=hardware.noexec if query.preflight else (),
@@ -79,7 +82,8 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         owner=machine.owner,
         fence=machine.fence,
         generation=machine.generation,
-        node_address=machine.files.text(KUBELET_FLAGS).removeprefix("--node-ip="),
+        node_address="".join(machine.node_ips[:1]),
+        node_ipv6="".join(machine.node_ips[1:]),
         journal=dict(machine.journal),
         jobs=machine.jobs.facts(),
         parts=frozenset(machine.store) if machine.verified_boot == machine.boots else frozenset(),

@@ -25,10 +25,14 @@ bad:
 - {name: no address, spec: {hosts: [{name: m1, roles: [control-plane]}]}, field: "spec.hosts[0].address"}
 - {name: IPv6 address, spec: {hosts: [{name: m1, address: "fd00::1", roles: [control-plane]}]}, field: "spec.hosts[0].address", says: must be an IPv4 address}
 - {name: dual-stack address, spec: {hosts: [{name: m1, address: "10.0.0.1,fd00::1", roles: [control-plane]}]}, field: "spec.hosts[0].address", says: dual stack}
-- {name: host name as address, spec: {hosts: [{name: m1, address: m1.example, roles: [control-plane]}]}, field: "spec.hosts[0].address", says: must be an IPv4 address}
+- {name: DNS name in capitals, spec: {hosts: [{name: m1, address: M1.example, roles: [control-plane]}]}, field: "spec.hosts[0].address", says: must be an IPv4 address}
 - {name: address with a port, spec: {hosts: [{name: m1, address: "10.0.0.1:22", roles: [control-plane]}]}, field: "spec.hosts[0].address", says: must be an IPv4 address}
 - {name: address with leading zeros, spec: {hosts: [{name: m1, address: 10.0.0.01, roles: [control-plane]}]}, field: "spec.hosts[0].address", says: must be an IPv4 address}
 - {name: IPv6 node address, spec: {hosts: [{name: m1, address: 10.0.0.1, nodeIP: "fd00::1", roles: [control-plane]}]}, field: "spec.hosts[0].nodeIP", says: must be an IPv4 address}
+- {name: mistyped address, spec: {hosts: [{name: m1, address: 10.0.0.300, roles: [control-plane]}]}, field: "spec.hosts[0].address", says: must be an IPv4 address}
+- {name: name as node address, spec: {hosts: [{name: m1, address: 10.0.0.1, nodeIP: m1.example, roles: [control-plane]}]}, field: "spec.hosts[0].nodeIP", says: must be an IPv4 address}
+- {name: link-local node address, spec: {hosts: [{name: m1, address: 10.0.0.1, nodeIPv6: "fe80::1", roles: [control-plane]}]}, field: "spec.hosts[0].nodeIPv6", says: not a link-local one}
+- {name: long IPv6 address, spec: {hosts: [{name: m1, address: 10.0.0.1, nodeIPv6: "fd00:0::1", roles: [control-plane]}]}, field: "spec.hosts[0].nodeIPv6", says: shortest notation}
 - {name: port 0, spec: {hosts: [{name: m1, address: 10.0.0.1, port: 0, roles: [control-plane]}]}, field: "spec.hosts[0].port"}
 - {name: port as text, spec: {hosts: [{name: m1, address: 10.0.0.1, port: "22", roles: [control-plane]}]}, field: "spec.hosts[0].port"}
 - {name: unknown field of a host, spec: {hosts: [{name: m1, address: 10.0.0.1, role: control-plane, roles: [control-plane]}]}, field: "spec.hosts[0].role"}
@@ -68,6 +72,8 @@ bad:
 - {name: pod network with host bits, spec: {network: {podSubnet: 100.64.0.1/10}}, field: spec.network.podSubnet, says: without host bits}
 - {name: dual stack, spec: {network: {podSubnet: "100.64.0.0/10,fd00::/48"}}, field: spec.network.podSubnet, says: dual stack}
 - {name: IPv6 services, spec: {network: {serviceSubnet: "fd00::/112"}}, field: spec.network.serviceSubnet, says: must be one IPv4 network}
+- {name: IPv6 network with host bits, spec: {network: {podSubnetIPv6: "fd00::1/56"}}, field: spec.network.podSubnetIPv6, says: without host bits}
+- {name: IPv4 network for IPv6, spec: {network: {serviceSubnetIPv6: 10.9.0.0/24}}, field: spec.network.serviceSubnetIPv6, says: must be one IPv6 network}
 - {name: networks that overlap, spec: {network: {serviceSubnet: 100.100.0.0/16}}, field: spec.network.serviceSubnet, says: overlaps network.podSubnet}
 - {name: networks that overlap the other way, spec: {network: {podSubnet: 10.96.1.0/24}}, field: spec.network.serviceSubnet, says: overlaps network.podSubnet}
 - {name: VIP among the pods, spec: {endpoint: {vip: 100.64.0.9}}, field: spec.endpoint.vip, says: lies inside network.podSubnet}

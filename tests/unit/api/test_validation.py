@@ -16,7 +16,21 @@ def host(name: str, address: str, **more: Any) -> dict[str, Any]:
     return {"name": name, "address": address, "roles": ["control-plane"], **more}
 
 
+def dual(pods: str | None = "fd00:64::/56", services: str | None = "fd00:96::/112", **more: Any) -> dict[str, Any]:
+    return {"network": {"podSubnetIPv6": pods, "serviceSubnetIPv6": services}, **more}
+
+
 BAD = [
+    ("IPv6 for pods alone", dual(services=None), "spec.network.serviceSubnetIPv6", "needs both"),
+    ("IPv6 for Services alone", dual(pods=None), "spec.network.podSubnetIPv6", "needs both"),
+    ("too many IPv6 Services", dual(services="fd00:96::/64"), "spec.network.serviceSubnetIPv6", "/108"),
+    ("small IPv6 pod network", dual(pods="fd00:64::/112"), "spec.network.podSubnetIPv6", "each Node gets a /64"),
+    ("large IPv6 pod network", dual(pods="fd00:64::/44"), "spec.network.podSubnetIPv6", "between /48"),
+    ("IPv6 networks overlap", dual(services="fd00:64::/112"), "spec.network.serviceSubnetIPv6", "overlaps"),
+    ("mask without a family", dual(kubeadm={"cluster": {"controllerManager": {"extraArgs": {"node-cidr-mask-size": "25"}}}}),
+     "spec.kubeadm.cluster.controllerManager.extraArgs", "node-cidr-mask-size-ipv4"),
+    ("host among the IPv6 pods", dual(hosts=[host("a", "a.example", nodeIPv6="fd00:64::1")]), "spec.hosts[0].nodeIPv6", "podSubnetIPv6"),
+    ("IPv6 address without dual stack", {"hosts": [host("a", "10.0.0.1", nodeIPv6="fd00::1")]}, "spec.hosts[0].nodeIPv6", "needs dual stack"),
     ("address twice", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.1")]}, "spec.hosts[1].address", "also the address of host a"),
     ("node address twice", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.2", nodeIP="10.0.0.1")]}, "spec.hosts[1].nodeIP", "host a"),
     ("host among the pods", {"hosts": [host("a", "100.64.0.1")]}, "spec.hosts[0].address", "inside spec.network.podSubnet"),
@@ -175,3 +189,12 @@ def test_flags_that_move_the_api_server_or_its_data_are_fixed():
     assert validate_change(made, with_flags(v="4")) == []
     for changed in (with_flags(etcd_prefix="/other"), with_flags(advertise_address="10.0.9.1"), with_flags(secure_port="443")):
         assert [error.field for error in validate_change(made, changed)] == ["spec.kubeadm.cluster.apiServer.extraArgs"]
+
+
+def test_a_second_family_cannot_be_added_and_leaves_the_record_of_other_clusters_as_it_is() -> None:
+    made = made_from(spec())
+    assert not any("IPv6" in path for path in made)
+    assert [error.field for error in validate_change(made, spec(dual()))] == [
+        "spec.network.podSubnetIPv6",
+        "spec.network.serviceSubnetIPv6",
+    ]

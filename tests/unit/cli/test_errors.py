@@ -34,7 +34,7 @@ def apply(cli):
 
 
 def test_every_invalid_field_is_reported(apply, manifest, cli):
-    manifest["spec"]["hosts"][0]["address"] = "ten"
+    manifest["spec"]["hosts"][0]["address"] = "10.0.0"
     manifest["spec"]["endpont"] = {}
     done = apply(manifest)
     assert done.code == 2

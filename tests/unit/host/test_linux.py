@@ -65,3 +65,17 @@ def test_ports_are_hexadecimal():
 def test_units_are_named_as_requested():
     content = "kubelet.service x.mount\nactive\nfailed"
     assert linux.units(content, ("kubelet", "registry", "x.mount")) == {"kubelet": "active", "x.mount": "failed"}
+
+
+def test_the_ipv6_address_of_a_node_is_one_that_lasts_on_the_same_interface():
+    lines = [
+        "2: eth0    inet 10.0.0.11/24 scope global dynamic eth0",
+        "2: eth0    inet6 fd00::a/64 scope global temporary dynamic",
+        "2: eth0    inet6 fd00::b/64 scope global deprecated",
+        "2: eth0    inet6 fd00::c/64 scope global dynamic mngtmpaddr",
+        "2: eth0    inet6 fd00::d/64 scope global",
+        "3: eth1    inet 10.0.1.11/24 scope global eth1",
+        "3: eth1    inet6 fe80::1/64 scope link",
+    ]
+    assert linux.ipv6_beside(lines) == {"10.0.0.11": "fd00::d"}
+    assert linux.ipv6_beside(lines[:4]) == {"10.0.0.11": "fd00::c"}

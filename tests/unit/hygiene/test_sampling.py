@@ -74,4 +74,4 @@ def test_make_test_runs_both(target, choice):
     text = (TESTS.parent / "Makefile").read_text()
     recipe = text.partition(f"\n{target}: ")[2].partition("\n\n")[0]
     assert f"--run {choice} tests/unit tests/sim" in recipe
-    assert target in text.partition("\ntest: ")[2].partition("##")[0].split()
+    assert target in text.partition("\ntest: ")[2].partition("\n\n")[0].split()

@@ -15,7 +15,7 @@ from sealcluster.images.cluster_image import SCRIPTS
 from sealcluster.render.gotemplate.template import render
 
 RECIPES = Path(sealcluster.__file__).parent / "images/builtin/recipes"
-KUBERNETES, FLANNEL = RECIPES / "r1/kubernetes", RECIPES / "r1/flannel"
+KUBERNETES, FLANNEL = RECIPES / "r2/kubernetes", RECIPES / "r2/flannel"
 
 
 def rendered(image: Path, path: str, **env: str) -> str:

@@ -172,6 +172,12 @@ PREPARATION: Mapping[Reason, Entry] = {
         "Replace the entry in spec.hosts by one with a new name, and acknowledge the loss of the old machine with the annotation "
         "sealcluster.io/acknowledge-lost: HOST=MACHINE-ID. Nothing has been changed on the new machine.",
     ),
+    Reason.NODE_ADDRESS_MISSING: for_host(
+        C.PREFLIGHT_PASSED,
+        TERMINAL,
+        "A joined host does not have the address of its Node, or the one that the spec gives it.",
+        "Give the host that address, or set its nodeIP to one that it has. The cluster then follows.",
+    ),
     Reason.DISK_FULL: for_host(
         C.PREFLIGHT_PASSED,
         TERMINAL,

@@ -20,16 +20,13 @@ _MANAGED_LABELS = {"kubernetes.io/hostname", "kubernetes.io/os", "kubernetes.io/
 def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     """Yields all validation errors of the hosts."""
     yield from _duplicates(spec)
-    subnets = [
-        ("spec.network.podSubnet", ipaddress.IPv4Network(spec.network.pod_subnet)),
-        ("spec.network.serviceSubnet", ipaddress.IPv4Network(spec.network.service_subnet)),
-    ]
+    subnets = [(f"spec.network.{name}", ipaddress.ip_network(subnet)) for name, subnet in spec.network.subnets.items()]
     vip_is_ours = spec.endpoint.load_balancer is not LoadBalancer.EXTERNAL
     for index, host in enumerate(spec.hosts):
         path = f"spec.hosts[{index}]"
         for field, address in _addresses(host):
-            for name, subnet in subnets:
-                if ipaddress.IPv4Address(address) in subnet:
+            for name, subnet in () if field == "address" and host.by_name else subnets:
+                if ipaddress.ip_address(address) in subnet:
                     yield FieldError(f"{path}.{field}", f"{address} of host {host.name} lies inside {name}: choose another network")
             if address == spec.endpoint.address:
                 yield FieldError("spec.endpoint.address", f"{address} is the address of host {host.name}: choose an unused address")
@@ -37,6 +34,8 @@ def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
                 yield FieldError(
                     f"{path}.{field}", f"{address} of host {host.name} is also spec.endpoint.vip: choose another virtual address"
                 )
+        if host.node_ipv6 and not spec.network.dual_stack:
+            yield FieldError(f"{path}.nodeIPv6", "needs dual stack: set spec.network.podSubnetIPv6 and serviceSubnetIPv6, or remove it")
         if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see rules/preflight.py
             yield FieldError(f"{path}.name", f"must have at most {MAX_NAME_IN_CERTIFICATE} characters, because certificates contain it")
         yield from env_errors(host.env, f"{path}.env")
@@ -48,6 +47,8 @@ def _addresses(host: Host) -> Iterator[tuple[str, str]]:
     yield "address", host.address
     if host.node_ip and host.node_ip != host.address:
         yield "nodeIP", host.node_ip
+    if host.node_ipv6:
+        yield "nodeIPv6", host.node_ipv6
 
 
 def _duplicates(spec: SealClusterSpec) -> Iterator[FieldError]:

@@ -16,6 +16,9 @@ from sealcluster.api.spec import SealClusterSpec
 
 SETTINGS = ("spec.kubeadm.cluster", "spec.kubeadm.kubelet", "spec.kubeadm.kubeProxy", "spec.network.proxyMode")
 """Fields that the cluster keeps in its own configuration. A change is rolled out to every host, so `made_from` records their values too."""
+_UNSET = "nothing"
+"""Value of an optional field that is not set. It is not recorded."""
+_OPTIONAL = ("spec.network.podSubnetIPv6", "spec.network.serviceSubnetIPv6")
 _ADOPT = "spec.adopt"
 """Only adopted clusters have this path on record."""
 CONVERTED = {_ADOPT: "converted"}
@@ -49,14 +52,15 @@ def settings(spec: SealClusterSpec) -> dict[str, str]:
 
 def built_into_hosts(spec: SealClusterSpec) -> dict[str, str]:
     """Returns the part of `made_from` that is built into hosts before `kubeadm init`."""
-    return {field.path: field.value for field in _marked(spec, "spec")} | ({_ADOPT: "True"} if spec.adopt else {})
+    return {field.path: field.value for field in _marked(spec, "spec") if field.value != _UNSET} | ({_ADOPT: "True"} if spec.adopt else {})
 
 
 def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[FieldError]:
     """Returns an error for each immutable field that differs from `made`, the recorded result of `made_from`.
 
-    A field that `made` lacks was not immutable in the release that recorded it, so it may have any value.
+    A field that `made` lacks was not immutable in the release that recorded it, so it may have any value, unless it is optional.
     """
+    made = {**dict.fromkeys(_OPTIONAL, _UNSET), **made} if made else made
     fields = [
         FieldError(path, f"cannot be changed from {made[path]} to {value}: {why}", Reason.IMMUTABLE_FIELD)
         for path, value, why in _marked(spec, "spec")
@@ -92,7 +96,10 @@ def immutability_rules(model: type[ApiModel], path: str = "spec") -> list[dict[s
         field = f"{path}.{info.alias}"
         for mark in info.metadata:
             if isinstance(mark, Immutable):
-                rule = f"!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.{field} == oldSelf.{field}"
+                same = f"self.{field} == oldSelf.{field}"
+                if field in _OPTIONAL:
+                    same = f"(has(self.{field}) ? has(oldSelf.{field}) && {same} : !has(oldSelf.{field}))"
+                rule = f"!has(oldSelf.status.initialized) || !oldSelf.status.initialized || {same}"
                 rules.append(
                     {"rule": rule, "message": f"cannot be changed: {mark.why}; restore the previous value", "fieldPath": f".{field}"}
                 )
@@ -107,7 +114,7 @@ def _marked(model: ApiModel, path: str) -> Iterator[_Field]:
         value, field = getattr(model, name), f"{path}.{info.alias}"
         marks = [mark for mark in info.metadata if isinstance(mark, Immutable)]
         if marks:
-            yield _Field(field, str(value), f"{marks[0].why}; restore the previous value")
+            yield _Field(field, _UNSET if value is None else str(value), f"{marks[0].why}; restore the previous value")
         elif isinstance(value, ApiModel):
             yield from _marked(value, field)
 

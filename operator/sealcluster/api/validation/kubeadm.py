@@ -95,7 +95,10 @@ def _value_errors(value: object, path: str) -> Iterator[FieldError]:
                     field, "tokens, keys and passwords are not allowed in the spec: remove it, SealCluster creates them for each cluster"
                 )
             elif key == "featureGates" and isinstance(child, dict) and child.get("IPv6DualStack"):
-                yield FieldError(f"{field}.IPv6DualStack", "dual stack is not supported: remove it")
+                yield FieldError(
+                    f"{field}.IPv6DualStack",
+                    "Kubernetes has no such gate any more: remove it, and for dual stack set spec.network.podSubnetIPv6",
+                )
             elif key in _CERTIFICATE_NAMES and isinstance(child, list):
                 yield from certificate_name_errors(child, field)
             else:
@@ -106,4 +109,4 @@ def _value_errors(value: object, path: str) -> Iterator[FieldError]:
     elif isinstance(value, str):
         yield from secret_errors(value, path)
         if re.search(r"(^|=)(\d+\.){3}\d+(/\d+)?,[0-9a-fA-F:]+:[0-9a-fA-F:]*(/\d+)?$", value):
-            yield FieldError(path, "dual stack is not supported: use only the IPv4 address or network")
+            yield FieldError(path, "SealCluster derives this for dual stack from spec.network and spec.hosts: remove it")

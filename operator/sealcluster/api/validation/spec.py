@@ -4,6 +4,7 @@ All errors are listed at once, and no host is changed while there are any.
 """
 
 import ipaddress
+import re
 from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api.field_errors import FieldError
@@ -19,6 +20,8 @@ from sealcluster.api.validation.kubeadm import certificate_name_errors, kubeadm_
 _SERVICE_PREFIXES = range(12, 29)
 """kube-apiserver supports at most 2**20 Service addresses; kubeadm gives the tenth address to the cluster's DNS."""
 
+_IPV6_SERVICE_PREFIXES = range(108, 125)
+
 _NODE_PREFIX = 24
 """Prefix length of each Node's part of the pod network, unless spec.kubeadm sets node-cidr-mask-size."""
 
@@ -29,6 +32,7 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         image_errors,
         host_errors,
         _network_errors,
+        _dual_stack_errors,
         _endpoint_errors,
         kubeadm_errors,
         _certificate_errors,
@@ -50,6 +54,31 @@ def _network_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
             f"has room for {int(2 ** (_NODE_PREFIX - pods.prefixlen))} nodes with a /{_NODE_PREFIX} each, not for {len(spec.hosts)}: "
             "choose a larger network, or set node-cidr-mask-size in spec.kubeadm.cluster.controllerManager.extraArgs",
         )
+
+
+def _dual_stack_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """kubeadm accepts some of these, and the control plane then does not start."""
+    network, path = spec.network, "spec.network"
+    if not network.pod_subnet_ipv6 or not network.service_subnet_ipv6:
+        if network.pod_subnet_ipv6:
+            yield FieldError(f"{path}.serviceSubnetIPv6", "is missing: dual stack needs both IPv6 networks; try fd00:96::/112")
+        if network.service_subnet_ipv6:
+            yield FieldError(f"{path}.podSubnetIPv6", "is missing: dual stack needs both IPv6 networks; try fd00:64::/56")
+        return
+    pods, services = ipaddress.IPv6Network(network.pod_subnet_ipv6), ipaddress.IPv6Network(network.service_subnet_ipv6)
+    if spec.adopt:
+        yield FieldError(f"{path}.podSubnetIPv6", "cannot be combined with spec.adopt: only IPv4 clusters can be adopted")
+    if services.prefixlen not in _IPV6_SERVICE_PREFIXES:
+        yield FieldError(f"{path}.serviceSubnetIPv6", "must be a network between /108 and /124")
+    if pods.overlaps(services):
+        yield FieldError(f"{path}.serviceSubnetIPv6", "overlaps network.podSubnetIPv6: choose networks that do not overlap")
+    flags = str(spec.kubeadm.cluster.get("controllerManager", ""))
+    if re.search("node-cidr-mask-size(?!-)", flags):
+        why = "with dual stack, the controller manager refuses node-cidr-mask-size: use node-cidr-mask-size-ipv4 and -ipv6"
+        yield FieldError("spec.kubeadm.cluster.controllerManager.extraArgs", why)
+    longest = 64 - (len(spec.hosts) - 1).bit_length()
+    if "node-cidr-mask-size-ipv6" not in flags and not 48 <= pods.prefixlen <= longest:
+        yield FieldError(f"{path}.podSubnetIPv6", f"must be a network between /48 and /{longest}, because each Node gets a /64")
 
 
 def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

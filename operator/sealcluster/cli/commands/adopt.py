@@ -16,6 +16,7 @@ from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request, with_credentials
+from sealcluster.cli.input.ssh_names import targets
 from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, LoginOptions, OutputOptions
 from sealcluster.cli.output import preflight_table
 from sealcluster.cli.state.readonly import ReadOnlyManagement
@@ -30,7 +31,9 @@ def adopt(
     login: LoginOptions,
     output: OutputOptions,
     common: CommonOptions,
-    master: Annotated[str, typer.Option("--master", "--masters", metavar="ADDRESS", help="One control-plane host: IP or IP:PORT.")],
+    master: Annotated[
+        str, typer.Option("--master", "--masters", metavar="ADDRESS", help="One control-plane host: IP or NAME, also with :PORT.")
+    ],
     name: Annotated[str, typer.Option("--name", "--cluster", metavar="NAME", help="Name of the SealCluster.")] = "default",
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="SSH user (default: root).")] = None,
     port: Annotated[int | None, typer.Option(metavar="PORT", help="SSH port of all hosts (default: 22).", min=1, max=65535)] = None,
@@ -49,7 +52,8 @@ def adopt(
     options = ClusterOptions([], [master], name=name, user=user, port=port, bastion=bastion, strict_host_keys=strict_host_keys)
     document = build(options, None)
     spec = document["spec"] = {"adopt": True, "hosts": document["spec"]["hosts"][:1], "ssh": document["spec"]["ssh"]}
-    request = with_credentials(Records(common.root, name), Request(validated(document), login=login))
+    key = targets(options, "--masters")[0].key
+    request = with_credentials(Records(common.root, name), Request(validated(document), login=login, key=key))
     with context.spinner("looking at the cluster"):
         cluster = context.environment.run(_look(context, request))
     checks = cluster.checks()

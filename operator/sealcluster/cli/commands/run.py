@@ -8,6 +8,7 @@ from sealcluster.cli.context import make_context
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request
+from sealcluster.cli.input.ssh_names import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import apply_request, generation
 from sealcluster.cli.state.records import Records, to_manifest
@@ -28,6 +29,7 @@ def run(
     """
     context = make_context(ctx, common)
     before = Records(common.root, options.name).last_applied()
-    cluster = validated(build(options, to_manifest(before) if before else None))
-    request = Request(cluster, login=login, registries=registries, based_on=generation(before))
+    document = build(options, to_manifest(before) if before else None)
+    key, own_keys = refer_to_keys(document["spec"], options, login, new=before is None)
+    request = Request(validated(document), login=login, registries=registries, based_on=generation(before), key=key, own_keys=own_keys)
     apply_request(context, "run", request, wait, output.format)

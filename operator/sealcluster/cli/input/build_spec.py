@@ -10,11 +10,13 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
+from sealcluster.api.network import by_family
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
-from sealcluster.cli.input.parsers import parse_addresses, parse_bastion, refuse_strays
+from sealcluster.cli.input.parsers import parse_bastion, refuse_strays
 from sealcluster.cli.input.pod_network import Network, with_pod_network
+from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.core.errors import TerminalError
@@ -33,8 +35,9 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     refs, existing = [image_reference(text, options.transport) for text in options.images], spec.get("images", [])
     network = Network.NONE if spec.get("adopt") and options.network is not Network.FLANNEL else options.network  # it has its own
     spec["images"] = _images(with_pod_network(refs, network, [image["ref"] for image in existing]), existing)
-    spec["hosts"] = _hosts(options, spec.get("hosts", []))
-    spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})))
+    masters, nodes = targets(options, "--masters"), targets(options, "--nodes")
+    spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})) if before else _shared([*masters, *nodes]))
+    spec["hosts"] = _hosts(options.name, masters, nodes, spec.get("hosts", []), spec["ssh"])
     if options.env:
         add_variables(spec, options.env)
     known = spec.get("network", {})
@@ -48,7 +51,7 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
 def _add_networks(spec: Document, options: ClusterOptions, known: Mapping[str, Any]) -> None:
     """Sets the networks of the options, and a virtual address outside them. `known`: spec.network before any file."""
     notes: list[str] = []
-    for field, subnet in (("podSubnet", options.pod_subnet), ("serviceSubnet", options.service_subnet)):
+    for field, subnet in by_family({"podSubnet": options.pod_subnet, "serviceSubnet": options.service_subnet}).items():
         if subnet:
             if spec.get("network", {}).get(field) not in (subnet, known.get(field)):
                 notes.append(f"{field} of --config-file is dropped, because an option sets it to {subnet}")
@@ -85,17 +88,17 @@ def _free_image_name(ref: str, images: Sequence[Mapping[str, Any]], used: Contai
     return next(name for name in candidates if name not in used)
 
 
-def _hosts(options: ClusterOptions, before: Sequence[Mapping[str, Any]]) -> list[Document]:
-    masters, nodes = parse_addresses(options.masters, "--masters"), parse_addresses(options.nodes, "--nodes")
-    both = sorted({a for a, _ in masters} & {a for a, _ in nodes})
+def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Sequence[Mapping[str, Any]], ssh: Document) -> list[Document]:
+    both = sorted({t.address for t in masters} & {t.address for t in nodes})
     if both:
         raise TerminalError(f"reading --masters and --nodes: both contain {', '.join(both)}", reason="InvalidSpec")
     hosts = [dict(host) for host in before]
-    for letter, addresses, role, option in (("m", masters, Role.CONTROL_PLANE, "--masters"), ("w", nodes, Role.WORKER, "--nodes")):
-        for address, port in addresses:
+    for letter, listed, role, option in (("m", masters, Role.CONTROL_PLANE, "--masters"), ("w", nodes, Role.WORKER, "--nodes")):
+        for target in listed:
+            address = target.address
             host = next((h for h in hosts if h["address"] == address), None)
             if host is None:
-                host = {"name": _free_host_name(f"{options.name}-{letter}", hosts), "address": address, "roles": [str(role)]}
+                host = {"name": _free_host_name(f"{cluster}-{letter}", hosts), "address": address, "roles": [str(role)]}
                 hosts.append(host)
             elif role not in host["roles"]:
                 raise TerminalError(
@@ -103,8 +106,10 @@ def _hosts(options: ClusterOptions, before: Sequence[Mapping[str, Any]]) -> list
                     reason="InvalidSpec",
                     remedy="to change a role, edit the output of `status -o yaml` and run `apply -f` on it",
                 )
-            if port:
-                host["port"] = port
+            if target.port:
+                host["port"] = target.port
+            if own := {field: value for field, value in _login(target).items() if value != ssh.get(field)}:
+                host["ssh"] = {**host.get("ssh", {}), **own}
     if not hosts:
         raise TerminalError(
             "reading --masters: a new cluster needs at least one control-plane host",
@@ -112,6 +117,16 @@ def _hosts(options: ClusterOptions, before: Sequence[Mapping[str, Any]]) -> list
             remedy="pass its address, such as --masters 10.0.0.11",
         )
     return hosts
+
+
+def _login(target: Target) -> Document:
+    return {field: value for field, value in (("user", target.user), ("bastion", target.bastion)) if value}
+
+
+def _shared(listed: Sequence[Target]) -> Document:
+    """Returns the settings that all hosts have. They belong in spec.ssh, which also leads to hosts that have left the spec."""
+    first = _login(listed[0]) if listed else {}
+    return {field: value for field, value in first.items() if all(_login(target).get(field) == value for target in listed)}
 
 
 def _free_host_name(prefix: str, hosts: Sequence[Mapping[str, Any]]) -> str:

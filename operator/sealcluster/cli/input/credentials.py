@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -12,12 +13,13 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
 from sealcluster.cli.input.text_files import read, read_nonempty, unreadable
 from sealcluster.cli.options import LoginOptions
+from sealcluster.kube.secret_data import AGENT
 
 KNOWN_HOSTS = "known_hosts"
 """Key of the Secret for the text of --known-hosts."""
 DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
 """Key files in ~/.ssh that are used if the user gives no credentials; the first one that exists."""
-LOGIN_KEYS = ("ssh-privatekey", "password")
+LOGIN_KEYS = ("ssh-privatekey", "password", AGENT)
 """Keys of a credentials Secret, of which at least one is needed."""
 
 
@@ -58,12 +60,17 @@ def secret_name(cluster: SealCluster) -> str:
 
 
 def merge(
-    options: Mapping[str, str], stored: Mapping[str, str], manifest: Mapping[str, str], home: Path | None = None
+    options: Mapping[str, str],
+    stored: Mapping[str, str],
+    manifest: Mapping[str, str],
+    home: Path | None = None,
+    preferred: Path | None = None,
 ) -> tuple[dict[str, str], str]:
     """Returns the data of the Secret, and the path of the default key if that had to be used.
 
     Options take precedence over the manifest, and both over what an earlier command stored. A new password also removes a stored key, and
-    a new key a stored password. Otherwise wrong credentials would stay in use.
+    a new key a stored password. Otherwise wrong credentials would stay in use. Without any, the `preferred` key or a default one
+    is used, and ssh-agent.
     """
     fresh = {**manifest, **options}
     if any(fresh.get(key) for key in LOGIN_KEYS):
@@ -73,7 +80,13 @@ def merge(
     if any(merged.get(key) for key in LOGIN_KEYS):
         return merged, ""
     folder = (home or Path.home()) / ".ssh"
-    for name in DEFAULT_KEYS:
-        if (folder / name).is_file():
-            return {**merged, "ssh-privatekey": read(folder / name)}, str(folder / name)
-    return merged, ""
+    path = preferred or next((folder / name for name in DEFAULT_KEYS if (folder / name).is_file()), None)
+    return with_key(merged, path), str(path or "")
+
+
+def with_key(data: Mapping[str, str], path: Path | None) -> dict[str, str]:
+    """Returns the data of a Secret with this key instead of its own, and with ssh-agent if one runs."""
+    found = {name: value for name, value in data.items() if name not in ("ssh-privatekey", AGENT)}
+    if path is not None:
+        found["ssh-privatekey"] = read(path)
+    return {**found, AGENT: "true"} if os.environ.get("SSH_AUTH_SOCK") else found

@@ -16,6 +16,8 @@ MAX_RANGE = 2000
 _RANGE = re.compile(r"(\d+\.\d+\.\d+\.\d+)-(\d+\.\d+\.\d+\.\d+)")
 _ADDRESSES = re.compile(r",|,?\d+\.\d+\.\d+\.\d+[-\d.:,/]*")
 _HOST_NAME = re.compile(r"[-\w.@,]+")
+_NAME = re.compile(r"([-\w]+\.)*[A-Za-z][-\w]*", re.ASCII)
+"""A DNS name, or an alias in ~/.ssh/config."""
 _VARIABLE = re.compile(r"\w+=")
 _BASTION = re.compile(r"(?:(?P<user>[^@:\s]+)@)?(?P<host>[^@:\s]+)(?::(?P<port>\d{1,5}))?")
 
@@ -41,7 +43,7 @@ def refuse_strays(images: Sequence[str], address_lists: Sequence[str]) -> None:
 
 
 def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tuple[str, int | None]]:
-    """Parses ``ip``, ``ip:port``, ``ip-ip`` and networks, comma-separated.
+    """Parses ``ip``, ``name``, each with ``:port``, ``ip-ip`` and networks, comma-separated.
 
     Returns each address with its SSH port; None: the port of the cluster. A network stands for all its host addresses.
     """
@@ -52,9 +54,9 @@ def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tupl
         except ValueError as error:
             why = "" if isinstance(error, ipaddress.AddressValueError) else f" ({error})"  # its text is for programmers
             raise TerminalError(
-                f"reading {option}: {item!r} is not an IPv4 address, range or network{why}",
+                f"reading {option}: {item!r} is not an IPv4 address, range, network or host name{why}",
                 reason="InvalidSpec",
-                remedy="use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15 or 10.0.0.8/29",
+                remedy="use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15, 10.0.0.8/29 or m1.example.com",
             ) from error
     addresses = [address for address, _ in found]
     duplicates = sorted({a for a in addresses if addresses.count(a) > 1}) if len(addresses) != len(set(addresses)) else []
@@ -77,7 +79,7 @@ def _parse_item(item: str) -> list[tuple[str, int | None]]:
     address, colon, port = item.partition(":")
     if colon and not (port.isdecimal() and 1 <= int(port) <= 65535):
         raise ValueError("the port must be between 1 and 65535")
-    return [(str(ipaddress.IPv4Address(address)), int(port) if colon else None)]
+    return [(address if _NAME.fullmatch(address) else str(ipaddress.IPv4Address(address)), int(port) if colon else None)]
 
 
 def parse_bastion(text: str) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from sealcluster.cli.input.manifests import ReferencedData, read_manifests
 from sealcluster.cli.options import LoginOptions, RegistryOptions
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
+from sealcluster.kube.secret_data import AGENT
 
 
 @dataclass(frozen=True)
@@ -27,6 +28,10 @@ class Request:
     registries: RegistryOptions = field(default_factory=RegistryOptions)
     based_on: int | None = None
     """Generation from which the SealCluster was derived (0: none existed). None if it comes from a manifest alone."""
+    key: Path | None = None
+    """The key from ~/.ssh/config, for a cluster without credentials."""
+    own_keys: Mapping[str, Path] = field(default_factory=dict)
+    """Other keys from there, by the Secret that gets each."""
 
 
 def make_request(context: Context, cluster: str | None, file: Path | None, login: LoginOptions, registries: RegistryOptions) -> Request:
@@ -48,14 +53,20 @@ def with_credentials(records: Records, request: Request) -> Request:
     found = dict(request.referenced)
     name = credentials.secret_name(request.cluster)
     stored, given = records.secret(name), found.get(("Secret", name), {})
-    data, default_key = credentials.merge(credentials.from_options(request.login), stored, given)
+    data, default_key = credentials.merge(credentials.from_options(request.login), stored, given, preferred=request.key)
     if default_key:
         print_message(f"using the SSH key {default_key}; to use another one, pass --key")
-    if not any(data.get(key) for key in credentials.LOGIN_KEYS) and any(host.ssh is None for host in request.cluster.spec.hosts):
+    if data.get(AGENT) and not stored.get(AGENT):
+        print_message("using the keys of ssh-agent")
+    for secret, path in request.own_keys.items():
+        found["Secret", secret] = credentials.with_key(data, path)
+    if not any(data.get(key) for key in credentials.LOGIN_KEYS) and not all(
+        h.ssh and h.ssh.credentials_secret_ref for h in request.cluster.spec.hosts
+    ):
         raise TerminalError(
             f"logging in to the hosts of {request.cluster.name}: there is neither a key nor a password",
             reason="SecretMissing",
-            remedy="pass --key FILE, --password-file FILE or --ask-password",
+            remedy="pass --key FILE, --password-file FILE or --ask-password, or start ssh-agent",
         )
     if data and data != stored:
         found["Secret", name] = data

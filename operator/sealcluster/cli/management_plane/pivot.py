@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -19,6 +20,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.generation import new_manager
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece
+from sealcluster.kube.secret_data import AGENT
 
 
 def hand_over(context: Context, records: Records, cluster: SealCluster, management: ManagementOptions, *, dry_run: bool) -> None:
@@ -122,7 +124,9 @@ async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) ->
                 reason="SecretMissing",
                 remedy="apply a manifest that contains it; for SSH credentials, run `sealcluster retry` with --key FILE",
             )
-        texts[kind, new_names.get(name, name) if kind == "Secret" else name] = data
+        texts[kind, new_names.get(name, name) if kind == "Secret" else name] = (
+            _without_agent(cluster, name, data) if kind == "Secret" else data
+        )
     return Parcel(
         state=replace(state, inventory=inventory),
         pki=await records.management.load_pki(),
@@ -130,6 +134,17 @@ async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) ->
         texts=texts,
         document=document,
     )
+
+
+def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> dict[str, str]:
+    """The operator has no ssh-agent."""
+    if AGENT in data:
+        remedy = f"run `sealcluster retry {cluster.name} --key FILE` with a key that the hosts accept"
+        if not (data.get("ssh-privatekey") or data.get("password")):
+            text = f"handing over {cluster.name}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
+            raise TerminalError(text, reason="SecretMissing", remedy=remedy)
+        print_message(f"warning: the operator gets the key in Secret {name}, but none of ssh-agent; if the hosts need one, first {remedy}")
+    return {key: value for key, value in data.items() if key != AGENT}
 
 
 def _with_new_names(value: Any, new_names: dict[str, str]) -> Any:

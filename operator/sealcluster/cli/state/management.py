@@ -21,6 +21,7 @@ import asyncio
 import hashlib
 import json
 import logging
+import os
 import shutil
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -89,7 +90,7 @@ class LocalManagement:
     async def credentials(self, reference: str) -> Credentials:
         """Returns the credentials in a Secret. Their `version` changes with every `put`."""
         data, source, version = await self._thread(self._data, "Secret", reference)
-        return secret_data.credentials(data, source, version)
+        return secret_data.credentials(data, source, version, os.environ.get("SSH_AUTH_SOCK", ""))
 
     async def text(self, kind: str, reference: str, key: str) -> str:
         """Returns one key of a Secret or ConfigMap. Raises TerminalError (SecretMissing)."""

@@ -6,6 +6,7 @@ therefore never takes a cluster away from another command or an operator, and le
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
@@ -72,9 +73,9 @@ class ReadOnlyManagement:
     async def credentials(self, reference: str) -> Credentials:
         """Returns credentials from options or the manifest, else stored ones."""
         data = self._unsaved_data("Secret", reference)
-        return (
-            await self._stored.credentials(reference) if data is None else secret_data.credentials(data, f"Secret {reference}", "unsaved")
-        )
+        if data is None:
+            return await self._stored.credentials(reference)
+        return secret_data.credentials(data, f"Secret {reference}", "unsaved", os.environ.get("SSH_AUTH_SOCK", ""))
 
     async def text(self, kind: str, reference: str, key: str) -> str:
         """Returns one key of a Secret or ConfigMap."""

@@ -4,6 +4,7 @@ Every operation is idempotent unless its docstring says otherwise. The host adap
 """
 
 # ruff: noqa: F403 - a new operation needs no line here
+from sealcluster.core.ops.addresses import *
 from sealcluster.core.ops.certificates import *
 from sealcluster.core.ops.content import *
 from sealcluster.core.ops.declaration import *

@@ -12,14 +12,16 @@ from sealcluster.core.ops.inputs import Inputs, Value, word
 @operation(script="op_etcd_member", repeatable=False, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class EtcdMember(Op):
-    """Change the etcd membership from a healthy member: ``remove`` or ``promote`` the member with this ID, or ``add`` a learner."""
+    """Change the etcd membership from a healthy member: ``remove``, ``promote`` or ``update`` the member with this ID, or ``add`` a learner."""
 
     action: str
     member_id: str
     """For ``add``: the peer URL of the new member."""
+    url: str = ""
+    """For ``update``: its new peer URL."""
 
     def inputs(self) -> Inputs:
-        return Inputs({"action": self.action, "member_id": self.member_id})
+        return Inputs({"action": self.action, "member_id": self.member_id, "url": self.url})
 
 
 @operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="")

@@ -22,7 +22,10 @@ class OpenFirewall(Op):
     """May do the same, and is forwarded."""
     port: int = 0
     """A TCP port that is open to everybody; 0: none."""
+    pod_subnet_ipv6: str = ""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"pods": word(self.pod_subnet), "port": self.port or ""})
+        inputs = Inputs(
+            {"pods": word(self.pod_subnet), "pods6": self.pod_subnet_ipv6 and word(self.pod_subnet_ipv6), "port": self.port or ""}
+        )
         return inputs.put("in/addresses", "".join(f"{word(address)}\n" for address in self.addresses))

@@ -49,10 +49,12 @@ class Claim(Op):
     """Ports and ranges (``2379-2381``) that no outgoing connection of the host may use from now on."""
     adopted: bool = False
     """True for a host that runs Kubernetes already. Its static pods are copied, and nothing outside our own directory changes."""
+    ipv6: bool = False
+    """True if the host must forward IPv6."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = {"cluster": self.cluster_id, "name": self.name, "hostname": self.hostname or ""}
-        return Inputs({**values, "ports": ",".join(self.ports), "adopted": self.adopted})
+        return Inputs({**values, "ports": ",".join(self.ports), "adopted": self.adopted, "ipv6": self.ipv6})
 
 
 @operation(script="op_write_hosts", repeatable=True, secrets={}, unit="")
@@ -107,6 +109,22 @@ class PutFiles(Op):
         for path in self.remove:
             checked_path(path)
         return Inputs().put("in/remove", "".join(f"{path}\n" for path in self.remove)).put_files(self.files)
+
+
+@operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet")
+@dataclass(frozen=True, slots=True)
+class WriteBalancer(Op):
+    """Write the files of a worker's load balancer. If the kubelet does not end the former pod, it is restarted without it."""
+
+    files: tuple[File, ...]
+    remove: tuple[str, ...] = ()
+    pod: str = ""
+    """Name of the static pod."""
+
+    def inputs(self) -> Inputs:
+        inputs = PutFiles(self.files, self.remove).inputs()
+        inputs.values["pod"] = self.pod
+        return inputs
 
 
 @operation(script="op_run_script", repeatable=False, secrets={"env": secret_values}, unit=lambda op: op.unit)

@@ -26,6 +26,8 @@ class Credentials:
     passphrase: str | None = field(default=None, repr=False)
     certificate: str | None = field(default=None, repr=False)
     """OpenSSH user certificate for the key."""
+    agent: str = ""
+    """Socket of an ssh-agent whose keys are offered too. Only the command line sets it."""
     become: bool = True
     """Use sudo if the user is not root."""
     become_password: str | None = field(default=None, repr=False)
@@ -86,6 +88,8 @@ class FactsQuery:
     nobody serves would take the full 2 s."""
     ports: tuple[int, ...] = ()
     """Ports for `HostFacts.holders`."""
+    ssh_address: bool = False
+    """Also find `HostFacts.ssh_address`."""
     reboot: bool = False
     """Also ask the operating system whether it needs a reboot. This can take a second."""
     preflight: bool = False

@@ -16,11 +16,13 @@ MAX_DIFFERENCES = 16_000
 def clean_job(view: ClusterView, host: HostView) -> Job:
     """Undo everything on the host."""
     entry, identity = host.entry, digest(view.state.cluster_id, host.name, "clean")
-    if view.adopted or host.foreign:  # a deletion only undoes the adoption, and so does a removal before it is complete
-        return Job(CLEAN_JOB, identity, ReleaseHost(reset=view.initialized and not view.deleting), timeout=900)
+    if view.adopted or host.foreign:
+        # Until the conversion, a deletion only undoes the adoption. So does a removal before the adoption is complete.
+        undo = view.adopted and (view.deleting or not view.initialized)
+        return Job(CLEAN_JOB, identity, ReleaseHost(reset=not undo), timeout=900)
     names = (str(view.spec.registry.domain), str(view.spec.endpoint.domain), "lvscare.node.ip")
     scripts, env = (entry.clean, dict(entry.clean_env)) if entry else ((), {})
-    op = CleanHost(paths.rootfs(view.name), scripts, env, names, subnets=(str(view.spec.network.pod_subnet),))
+    op = CleanHost(paths.rootfs(view.name), scripts, env, names, subnets=view.spec.network.pod_subnets)
     return Job(CLEAN_JOB, identity, op, timeout=900)
 
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sealcluster.api import Network
+from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.render.clusterfile import generated
 from sealcluster.render.kubeadm.components import check_kube_proxy, check_kubelet
@@ -143,7 +144,7 @@ class _Splitter:
         if document.get("imageRepository") not in (None, "", "registry.k8s.io"):
             self.note("ClusterConfiguration.imageRepository stays: remove it unless the cluster image was built for it")
         networking = document.pop("networking", None) or {}
-        self.sections.network.update({name: value for name, value in networking.items() if value})
+        self.sections.network.update(by_family({name: value for name, value in networking.items() if value}))
         for name, target in (("certificateValidityPeriod", "validity"), ("caCertificateValidityPeriod", "caValidity")):
             if period := document.pop(name, None):
                 self.sections.certificates[target] = _period(period, f"{where}.{name}")
@@ -249,7 +250,8 @@ class _Splitter:
         elif mode:
             raise FieldError(f"{self.around.source}.kubeProxy.mode", f"{mode!r} must be one of {', '.join(_PROXY_MODES)}")
         if subnet := document.pop("clusterCIDR", None):
-            self._network("podSubnet", subnet, "KubeProxyConfiguration.clusterCIDR")
+            for name, value in by_family({"podSubnet": subnet}).items():
+                self._network(name, value, "KubeProxyConfiguration.clusterCIDR")
 
     def _network(self, name: str, value: object, origin: str) -> None:
         if self.sections.network.setdefault(name, value) != value:

@@ -69,7 +69,7 @@ def _enforce_registration(
     own = user.get("nodeRegistration", {})
     enforced: dict[str, Any] = {"name": node.name, "criSocket": node.cri_socket}
     reject_conflicts(own, enforced, where)
-    flags = {"node-ip": node.address}
+    flags = {"node-ip": f"{node.address},{node.ipv6}" if node.ipv6 else node.address}
     if cluster.image_service_endpoint and cluster.minor < 27:
         flags["image-service-endpoint"] = cluster.image_service_endpoint  # a field of KubeletConfiguration since v1.27
     for flag in own.get("kubeletExtraArgs", []):

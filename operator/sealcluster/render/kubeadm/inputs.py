@@ -100,6 +100,8 @@ class NodeInputs:
     cri_socket: str = "unix:///run/containerd/containerd.sock"
     taints: tuple[Taint, ...] | None = ()
     """Taints in addition to those of the role. None: no taints at all (an empty list in spec.hosts)."""
+    ipv6: str = ""
+    """Second address of the Node, with dual stack."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +130,7 @@ class ClusterInputs:
     vip: str | None = "10.103.97.2"
     pod_subnet: str = "100.64.0.0/10"
     service_subnet: str = "10.96.0.0/22"
+    """With dual stack, both have an IPv6 network after a comma."""
     dns_domain: str = "cluster.local"
     proxy_mode: ProxyMode = "ipvs"
     """The mode that `choose_proxy_mode` selected."""

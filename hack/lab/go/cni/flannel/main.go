@@ -84,14 +84,20 @@ func bridgeConfig(given []byte) ([]byte, error) {
 	if err := errors.Join(subnetErr, mtuErr); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", subnetFile, err)
 	}
+	ranges := [][]map[string]string{{{"subnet": subnet.String()}}}
+	routes := []map[string]string{{"dst": env["FLANNEL_NETWORK"]}}
+	if second := env["FLANNEL_IPV6_SUBNET"]; second != "" {
+		_, subnet, err := net.ParseCIDR(second)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", subnetFile, err)
+		}
+		ranges = append(ranges, []map[string]string{{"subnet": subnet.String()}})
+		routes = append(routes, map[string]string{"dst": env["FLANNEL_IPV6_NETWORK"]})
+	}
 	config := map[string]any{
 		"name": own.Name, "cniVersion": own.CNIVersion, "type": "bridge",
 		"mtu": mtu, "isGateway": true, "ipMasq": env["FLANNEL_IPMASQ"] != "true",
-		"ipam": map[string]any{
-			"type":   "host-local",
-			"ranges": [][]map[string]string{{{"subnet": subnet.String()}}},
-			"routes": []map[string]string{{"dst": env["FLANNEL_NETWORK"]}},
-		},
+		"ipam": map[string]any{"type": "host-local", "ranges": ranges, "routes": routes},
 	}
 	maps.Copy(config, own.Delegate)
 	return json.Marshal(config)

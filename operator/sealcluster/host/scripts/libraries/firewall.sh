@@ -33,7 +33,7 @@ remove_firewall_rules() {
 	fi
 	if [ -e "$firewalld_ipset" ] || [ -e "$S/firewalld" ]; then
 		# The policies go first: without the set that they name, firewalld would not start.
-		for file in "$firewalld_input" "$firewalld_forward" "$firewalld_zone" "$firewalld_ipset"; do
+		for file in "$firewalld_input" "$firewalld_forward" "$firewalld_zone" "$firewalld_ipset6" "$firewalld_ipset"; do
 			rm -f "$file" "$file.old"
 		done
 		! firewalld_on || firewall-cmd -q --reload || return 1

@@ -1,5 +1,6 @@
 # Reads the state of firewalld and ufw, and of our rules in them.
 firewalld_ipset=$R/etc/firewalld/ipsets/sealcluster.xml
+firewalld_ipset6=$R/etc/firewalld/ipsets/sealcluster6.xml
 firewalld_input=$R/etc/firewalld/policies/sealcluster.xml
 firewalld_forward=$R/etc/firewalld/policies/sealcluster-route.xml
 firewalld_zone=$R/etc/firewalld/zones/sealcluster-pods.xml
@@ -19,7 +20,9 @@ ufw_on() {
 
 # Prints our rules as the firewalls store them. ufw writes the comment of a rule in hexadecimal: this is "sealcluster".
 stored_rules() {
-	cat "$firewalld_ipset" "$firewalld_input" "$firewalld_forward" "$firewalld_zone" 2>/dev/null
+	cat "$firewalld_ipset" "$firewalld_ipset6" "$firewalld_input" "$firewalld_forward" "$firewalld_zone" 2>/dev/null
 	grep -s -h ' comment=7365616c636c7573746572$' "$R/etc/ufw/user.rules"
+	# Without those for a port, which ufw adds for both families: the record of a cluster with IPv4 alone has none from this file.
+	grep -s -h ' comment=7365616c636c7573746572$' "$R/etc/ufw/user6.rules" | grep -v ' tcp '
 	return 0
 }

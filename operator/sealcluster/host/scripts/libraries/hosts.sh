@@ -71,3 +71,9 @@ write_hosts() (
 		cat in/hosts >"$hosts" && sync "$hosts"
 	fi
 )
+
+# point_api_at <name> <address>: changes our entry for the API in /etc/hosts, and in the copy that kubelet's start restores.
+point_api_at() (
+	cd "$S/hosts" && awk -v name="$1" -v address="$2" '$2 == name { $1 = address } { print }' in/block >in/new && mv in/new in/block &&
+		write_hosts ""
+)

@@ -1,6 +1,6 @@
 # Removes what kube-proxy, the workers' load balancer and network plugins leave in the kernel, and tells what is left.
 # Variables: subnets (of the pods), vip_routes (the load balancer's address, or empty).
-our_rules='KUBE-|CNI-|cali-|FLANNEL-|CILIUM_|LVSCARE'
+our_rules='KUBE-|CNI-|cali-|FLANNEL-|CILIUM_|LVSCARE|SEALCLUSTER-'
 
 clean_network() {
 	remove_links
@@ -106,19 +106,27 @@ ipvs_option() {
 	fi
 }
 
+# family_of <text with an address>: the option of `ip` for it.
+family_of() {
+	case $1 in
+	*:*) printf '%s\n' -6 ;;
+	*) printf '%s\n' -4 ;;
+	esac
+}
+
 # Prints `[<type>] <destination> table <table>` for the routes into the pod networks. Calico adds some of the type blackhole.
 pod_routes() {
 	for subnet in $subnets; do
-		ip -4 route show table all root "$subnet" 2>/dev/null
+		ip "$(family_of "$subnet")" route show table all root "$subnet" 2>/dev/null
 	done | awk '/^[ \t]/ { next }
 		{ table = "main"; for (i = 2; i < NF; i++) if ($i == "table") table = $(i + 1) }
-		table != "local" { print ($1 ~ /^[0-9]/ ? $1 : $1 " " $2), "table", table }'
+		table != "local" { print ($1 ~ /[.:]/ ? $1 : $1 " " $2), "table", table }'
 }
 
 remove_routes() {
 	pod_routes | while read -r route; do
 		# shellcheck disable=SC2086 # the route is words
-		ip -4 route del $route 2>/dev/null
+		ip "$(family_of "$route")" route del $route 2>/dev/null
 	done
 	[ -z "$vip_routes" ] || ip route del "$vip_routes" 2>/dev/null
 	# Cilium sends packets to its proxy through these two tables.

@@ -1,6 +1,23 @@
 # Makes the host a member of a cluster: records how it was, writes the owner file, reserves ports and sets the hostname.
 # Uses: ports picture removal kubeadm
-# Inputs: cluster name hostname ports adopted
+# Inputs: cluster name hostname ports adopted ipv6
+
+# An interface that forwards ignores router advertisements, and loses their routes, unless accept_ra is 2. So that comes first.
+forward_ipv6() {
+	settings=$R/etc/sysctl.d/90-sealcluster-ipv6.conf
+	{
+		printf '# SealCluster: dual stack\n'
+		(cd "$R/proc/sys" && grep -l -x '[12]' net/ipv6/conf/*/accept_ra) | while read -r setting; do
+			interface=${setting%/*} && interface=${interface##*/}
+			[ -z "$(ip -6 addr show dev "$interface" scope global 2>/dev/null)" ] || printf '%s = 2\n' "$setting"
+		done
+		printf '%s = 1\n' net/ipv6/conf/all/forwarding net/ipv6/conf/default/forwarding -net/bridge/bridge-nf-call-ip6tables
+	} >in/ipv6.conf && mkdir -p "${settings%/*}" && cp in/ipv6.conf "$settings" && sync "$settings" || return 1
+	sed '/^#/d; s/^-//' "$settings" | while read -r setting _ value; do
+		[ ! -e "$R/proc/sys/$setting" ] || printf '%s\n' "$value" >"$R/proc/sys/$setting" || exit 1
+	done
+}
+
 take_lock || fail "claiming the host: its lock is held by another process" 75
 if [ -e "$S/owner" ]; then
 	owner='' old=''
@@ -36,6 +53,7 @@ chmod 700 "$S" "$S/store" "$S/jobs"
 [ -s "$S/settings" ] ||
 	{ grep -rs --exclude-dir=binfmt_misc '' /proc/sys/kernel /proc/sys/vm /proc/sys/fs /proc/sys/net | cat >"$S/settings.tmp" && replace_with_tmp "$S/settings"; } ||
 	fail "claiming the host: writing $S/settings failed: $(disk_usage "$S")"
+[ -z "$ipv6" ] || forward_ipv6 || fail "claiming the host: turning on the forwarding of IPv6 failed"
 replace "$S/ports" "$ports" || fail "claiming the host: writing $S/ports failed"
 replace "$S/owner" "$cluster $name" || fail "claiming the host: writing $S/owner failed"
 release_lock

@@ -108,6 +108,7 @@ done
 
 if [ -e "$S/etcd-user" ]; then userdel etcd; fi
 release_ports
+rm -f "$R/etc/sysctl.d/90-sealcluster-ipv6.conf"
 # Restore the saved kernel settings: those from removed configuration files, and those that kubelet and kube-proxy change.
 if [ -s "$S/settings" ]; then
 	setting_names >in/settings.left

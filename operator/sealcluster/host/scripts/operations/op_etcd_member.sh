@@ -1,6 +1,6 @@
-# Removes, promotes or adds a member of etcd, unless that is done already.
+# Removes, promotes, updates or adds a member of etcd, unless that is done already.
 # Uses: etcd
-# Inputs: action member_id
+# Inputs: action member_id url
 container=$(running_container etcd)
 [ -n "$container" ] || fail "changing etcd's membership: etcd does not run on this host" 69
 
@@ -25,6 +25,10 @@ promote)
 		[ "$tries" -lt 60 ] || exit 1
 		sleep 1
 	done
+	;;
+update)
+	printf '%s\n' "$listed" | grep "^$member_id," | cut -d , -f 4 | grep -q -x -F -e " $url" && exit 0
+	etcdctl_in "$container" member update "$member_id" --peer-urls="$url" || exit
 	;;
 add)
 	printf '%s\n' "$listed" | grep -q -F -e ", $member_id," && exit 0

@@ -17,17 +17,11 @@ rotated_kubelet_conf() {
 	) && ln -sfn "$pem" "$R$keep/kubelet-client-current.pem" && sync "$config.new" && mv "$config.new" "$config"
 }
 
-# point_api_at <address>: changes our entry for the API in /etc/hosts, and in the copy that kubelet's start restores.
-point_api_at() (
-	cd "$S/hosts" && awk -v address="$1" -v name="$api_name" '$2 == name { $1 = address } { print }' in/block >in/new && mv in/new in/block &&
-		write_hosts ""
-)
-
 # past_own_address <command>...: kubelet and kube-proxy keep their first connections, so they get the host's own load balancer or API server from
 # their start. Neither runs before kubelet does, so the command alone sees /etc/hosts as it was.
 past_own_address() {
 	leader=$(awk -v name="$api_name" '$2 == name { print $1 }' "$S/hosts/in/block") && cp -p "$R/etc/hosts" in/hosts.before &&
-		point_api_at "$own_address" || fail "joining: writing /etc/hosts failed: the disk may be full"
+		point_api_at "$api_name" "$own_address" || fail "joining: writing /etc/hosts failed: the disk may be full"
 	[ "$role" != worker ] || await_balancer &
 	fallback=$!
 	# shellcheck disable=SC2016 # the inner shell expands them
@@ -44,7 +38,7 @@ await_balancer() {
 		sleep 1
 		! timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$own_address" "$api_port" 2>/dev/null || return 0
 	done
-	point_api_at "$leader"
+	point_api_at "$api_name" "$leader"
 }
 
 put_all "$R" || fail "joining: writing the files of the static pods failed"

@@ -1,6 +1,6 @@
 # Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state
-# Inputs: R N UNITS FILES DIRECTORIES PROBE PORTS TOOLS MODULES WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
+# Inputs: R N UNITS FILES DIRECTORIES PROBE PORTS TOOLS MODULES WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 section date
 date +%s.%N
 
@@ -192,6 +192,16 @@ if [ -n "$PORTS" ]; then
 	done
 fi
 
+if [ -n "$WANT_ADDRESS" ]; then
+	section own-addresses
+	# sudo hides SSH_CONNECTION from us, but not from our parents.
+	process=$$
+	while [ "${process:-0}" -gt 1 ] && ! tr '\000' '\n' <"/proc/$process/environ" | grep '^SSH_CONNECTION='; do
+		process=$(sed -n 's/^PPid:.//p' "/proc/$process/status")
+	done 2>/dev/null | cut -d ' ' -f 3
+	ip -4 route get 203.0.113.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/\1/p' # only asks the kernel
+fi
+
 if [ -n "$WANT_REBOOT" ]; then
 	section reboot
 	if [ -e "$R/run/reboot-required" ] || [ -e "$R/run/reboot-needed" ]; then
@@ -260,6 +270,8 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	cat "$R/proc/net/route" 2>/dev/null
 	section route-tables
 	ip -4 route show table all 2>/dev/null | grep ' table ' | head -n 5000
+	section routes-ipv6
+	ip -6 route show table all 2>/dev/null | head -n 5000
 	section swap
 	sed -n 's/^SwapTotal: *\([0-9]*\).*/\1/p' "$R/proc/meminfo"
 	section name-sources

@@ -1,0 +1,34 @@
+# Writes and removes the files of a worker's load balancer, and sees to it that its former pod ends.
+# A kubelet that has not reached the API since its start ends no pod, and with the former list of API servers it may never reach it.
+# Uses: managed kubelet
+# Inputs: pod in/files in/remove
+doing='writing the load balancer'
+former=$S/former-balancer
+
+# Prints the sandboxes from before the change that still run.
+left() {
+	crictl pods -q --state ready --label "component=$pod" 2>/dev/null | grep -x -F -f "$former"
+}
+
+# An interrupted job has listed them already.
+[ -e "$former" ] && changed=1 || changed=''
+[ -n "$changed" ] || crictl pods -q --state ready --label "component=$pod" >"$former" 2>/dev/null
+put_all "$R" || fail "$doing: the disk may be full: $(disk_usage "${R:-/}")"
+! grep -q -s "/$pod.yaml\$" in/moves || changed=1
+while read -r path; do
+	rm -f "$R$path" || fail "$doing: removing $path failed"
+done <in/remove
+record_managed
+
+waited=0
+while [ -n "$changed" ] && [ -n "$(left)" ]; do
+	if [ "$waited" -ge 10 ]; then
+		systemctl stop kubelet.service
+		left | xargs -r crictl rmp -f >/dev/null
+		restart_kubelet
+		break
+	fi
+	sleep 1
+	waited=$((waited + 1))
+done
+rm -f "$former"
