@@ -65,14 +65,16 @@ fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ
 audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, its data change from outside: make audit AUDIT=--help
 	$(BIN)/python hack/audit.py $(AUDIT)
 
-test: check ## everything that gates: check, the rest of unit tests and scenarios, integration, the core of e2e
-	@# Tests of real programs often wait. The others take the processor time that is left, and print their result at the end.
-	@mkdir -p build; nice -n 19 $(MAKE) --no-print-directory test-rest >build/test-rest.log 2>&1 & rest=$$!; failed=0; \
+test: check test-rest-unit ## everything that gates: check, the rest of unit tests and scenarios, integration, the core of e2e
+	@# Tests of real programs often wait. Simulations have a clock of their own, so they can take the processor time that is left.
+	@mkdir -p build; nice -n 19 $(MAKE) --no-print-directory test-rest-sim >build/test-rest-sim.log 2>&1 & rest=$$!; failed=0; \
 	$(MAKE) --no-print-directory test-integration test-e2e-core || failed=1; \
-	wait $$rest || failed=1; cat build/test-rest.log; exit $$failed
+	wait $$rest || failed=1; cat build/test-rest-sim.log; exit $$failed
 
-test-rest: $(STAMP) ## unit tests and simulated stories that check leaves out
-	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/unit tests/sim
+test-rest: test-rest-unit test-rest-sim ## unit tests and simulations that check leaves out
+
+test-rest-unit test-rest-sim: test-rest-%: $(STAMP)
+	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/$*
 
 test-integration: $(STAMP)
 	$(BIN)/pytest -q tests/integration
@@ -170,4 +172,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-edits image release image-lock setup check audit fuzz test test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-edits image release image-lock setup check audit fuzz test test-rest test-rest-unit test-rest-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

@@ -181,6 +181,9 @@ def test_hosts_are_prepared_in_turn_and_a_reset_in_the_middle_of_the_conversion_
         assert preparing == {0, 1}
         life.sim.wish(with_names(adopted("m1", "w1", "w2", images=BUILT_IN, adopt=None)), deleting=True)
         await life.until(lambda _: False)
-        assert not life.machine("w2").files.exists("/etc/kubernetes/kubelet.conf")
+        assert life.clean("m1") == []
+        for machine in map(life.machine, ("w1", "w2")):
+            assert machine.leftovers() == ("kubelet.service", "containerd.service"), "only what the former tool has installed stays"
+            machine.units.table.clear()
 
     live(cluster("m1", "w1", "w2"), scenario)

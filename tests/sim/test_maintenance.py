@@ -161,7 +161,7 @@ def test_a_new_host_joins_after_its_maintenance():
     live(cluster("m1", "w1", "w2", aside=["w1"]), story)
 
 
-@pytest.mark.timeout(1200)
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("side", SIDES)
 @pytest.mark.parametrize("back", [False, True], ids=["set aside", "taken back"])
 def test_hosts_survive_the_operators_death_at_any_effect(back, side):

@@ -187,7 +187,11 @@ def test_a_crash_at_every_effect_of_a_move_ends_the_same(addresses):
             await sim.run_until(scenarios.ready, scenarios.PATIENCE, crash_at)
             assert_followed(sim.world, sim.world.kube_of(sim.state_id()), after)
 
-        return scenarios.outcome_of(1, cluster(*addresses), scenario, tested=1)
+        outcome = scenarios.outcome_of(1, cluster(*addresses), scenario, tested=1)
+        # Any healthy member tells etcd, and the last to move may need no redirects. assert_followed has checked what these jobs leave.
+        for machine in outcome.state["machines"].values():
+            machine["done"] = [step for step in machine["done"] if step not in ("etcd-member", "redirect-peers")]
+        return outcome
 
     smooth, crashes = scenarios.crashes(run, scenarios.one_side())
     assert len(smooth.effects) > 30

@@ -29,7 +29,7 @@ class Network:
     """Ports that a firewall between the machines closes."""
     bastion: str | None = None
     """Address of the bastion, if machines can only be reached through one."""
-    bastion_key: str = "ssh-ed25519 AAAAbastion-1"
+    bastion_key: str = "ssh-ed25519 AAAAbastion1"
     """The bastion's host key."""
     external: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """Addresses of external load balancers, with their backend addresses."""

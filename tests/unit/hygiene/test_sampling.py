@@ -1,5 +1,7 @@
 """What `make check` leaves out: nothing is lost between it and the rest."""
 
+import os
+import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -69,9 +71,29 @@ def test_without_a_choice_all_run():
     assert len(chosen("all")) == len(ITEMS)
 
 
-@pytest.mark.parametrize(("target", "choice"), [("check", "sample"), ("test-rest", "rest")])
-def test_make_test_runs_both(target, choice):
+def make_test(directory, failing):
+    """Runs `make test` with a pytest that only says how it was called, and fails for the folder `failing`."""
+    (directory / "bin").mkdir()
+    (directory / "bin" / "pytest").write_text(f'#!/bin/sh\necho "ran pytest $*"\ncase "$*" in *" {failing}") exit 1 ;; esac\n')
+    (directory / "bin" / "pytest").chmod(0o755)
+    (directory / "Makefile").symlink_to(TESTS.parent / "Makefile")
+    command = ["make", "-o", "check", "test", "BIN=bin", "STAMP=", "JOBS=2"]
+    return subprocess.run(command, cwd=directory, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
+
+
+def test_make_test_begins_with_the_sample():
     text = (TESTS.parent / "Makefile").read_text()
-    recipe = text.partition(f"\n{target}: ")[2].partition("\n\n")[0]
-    assert f"--run {choice} tests/unit tests/sim" in recipe
-    assert target in text.partition("\ntest: ")[2].partition("\n\n")[0].split()
+    assert "--run sample tests/unit tests/sim" in text.partition("\ncheck: ")[2].partition("\n\n")[0]
+    assert "\ntest: check " in text
+
+
+def test_make_test_runs_all_the_others(tmp_path):
+    result = make_test(tmp_path, "nothing")
+    ran = sorted(line.removeprefix("ran pytest -q ") for line in result.stdout.splitlines() if line.startswith("ran "))
+    rest = "-n 2 --dist worksteal --run rest"
+    assert (result.returncode, ran) == (0, ["-m core tests/e2e", f"{rest} tests/sim", f"{rest} tests/unit", "tests/integration"])
+
+
+@pytest.mark.parametrize("failing", ["tests/unit", "tests/sim", "tests/integration", "tests/e2e"])
+def test_make_test_fails_with_any_of_its_parts(tmp_path, failing):
+    assert make_test(tmp_path, failing).returncode != 0
