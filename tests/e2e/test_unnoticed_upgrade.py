@@ -74,7 +74,7 @@ def test_nobody_notices_an_upgrade_directly_after_the_creation(managed, limit, v
     total = 5 + 3 * (len(versions) - 2)
     assert {(done, total) for done in range(total)} <= set(shown)
     limit(writer.longest(), 3, "the longest write")
-    assert application.retries == 0
+    assert [f"curl's exit code {code} at {at - began:.0f} s" for at, code in application.repeated] == []
 
 
 def test_a_frozen_api_server_costs_only_its_own_node(managed, limit):

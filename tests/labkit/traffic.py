@@ -122,7 +122,7 @@ class ServiceClient:
     def __enter__(self) -> "ServiceClient":
         loop = (
             f"while [ -e {self.LOG} ]; do curl -s -m 3 -o /dev/null {self.url} && echo ok || "
-            f"{{ sleep 0.5; curl -s -m 3 -o /dev/null {self.url} && echo retry || date +lost-%T; }} >>{self.LOG}.lost; "
+            f"{{ why=$?; sleep 0.5; curl -s -m 3 -o /dev/null {self.url} && date +retry-%s-$why || date +lost-%T; }} >>{self.LOG}.lost; "
             f"echo . >>{self.LOG}; sleep 0.3; done"
         )
         self.machine.exec(f": >{self.LOG}; : >{self.LOG}.lost; setsid sh -c '{loop}' >/dev/null 2>&1 </dev/null &")
@@ -131,5 +131,7 @@ class ServiceClient:
     def __exit__(self, *_: object) -> None:
         self.asked = self.machine.exec(f"wc -l <{self.LOG}").stdout.decode().strip()
         words = self.machine.exec(f"cat {self.LOG}.lost").stdout.decode().split()
-        self.retries, self.lost = words.count("retry"), [word for word in words if word.startswith("lost")]
+        self.repeated = [tuple(map(int, word.split("-")[1:])) for word in words if word.startswith("retry")]
+        """When each repeated request ended, and curl's exit code for its first attempt."""
+        self.retries, self.lost = len(self.repeated), [word for word in words if word.startswith("lost")]
         self.machine.exec(f"rm -f {self.LOG} {self.LOG}.lost")

@@ -1,6 +1,8 @@
 """Doing nothing costs the same however many machines a process looks after, and what is not idle is not slowed down."""
 
 import asyncio
+import gc
+import weakref
 from pathlib import Path
 
 import pytest
@@ -91,3 +93,14 @@ def test_the_clusters_of_an_operator_share_one_pace(monkeypatch):
             await plane.end()
 
     clock.run(main(), limit=50_000)
+
+
+def test_an_idle_cluster_keeps_only_its_last_view():
+    async def tell(sim):
+        await asyncio.sleep(600)
+        views = [weakref.ref(report.view) for report in sim.operators[-1].reports[-3:]]
+        sim.operators[-1].reports.clear()
+        gc.collect()
+        assert [view() is not None for view in views] == [False, False, True]
+
+    story(tell)

@@ -153,6 +153,7 @@ class Engine:
                     raise self._scheduler.fenced
                 if self._until(report):
                     return report
+                del report  # the next pass waits for long, and would keep every fact of every host twice
         finally:
             self._pace.forget(self)
             for task in background:
