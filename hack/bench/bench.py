@@ -173,7 +173,7 @@ def run_upgrade(masters: int, workers: int, *, timeline: bool) -> dict[str, floa
 
 def _print_path(lab: Lab, epoch: float, seconds: float, *, timeline: bool) -> None:
     """Prints the critical path since `epoch` to stderr, with `timeline` all steps."""
-    ended = sorted((s for m in lab.machines.values() for s in steps(m.name, m.rootfs, epoch)), key=lambda step: step.begin)
+    ended = sorted((s for m in lab.machines.values() for s in steps(m.name, m.rootfs, epoch) if s.end > 0), key=lambda step: step.begin)
     if timeline:
         print(*(f"{s.begin:6.1f} {s.end:6.1f} {s.host} {s.name}" for s in ended), sep="\n", file=sys.stderr)
     print("critical path:", *lines(critical_path(ended, seconds), seconds), sep="\n", file=sys.stderr)
