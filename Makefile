@@ -14,13 +14,13 @@ NAME ?= lab
 N ?= 3
 SEED ?= 1
 RUNS ?= 200
-# Unit and simulation tests are for processors alone. Tests on lab machines run one after another, because they also measure times.
+# Unit tests and simulations need only processors. Labs also need memory and disks, so LABS has its own default.
 JOBS ?= $(shell nproc)
 LABS ?= 1
 EDITS ?= 200
 MINUTES ?= 30
 export PYTHONPATH := $(CURDIR)/hack/lab:$(CURDIR)/hack:$(CURDIR)/hack/image:$(CURDIR)/tests
-# Worlds are drawn from seeds; the order of sets must not make another story of the same seed.
+# Scenarios are drawn from seeds; the order of sets must not make another run of the same seed.
 export PYTHONHASHSEED := 0
 unexport PYTHONDONTWRITEBYTECODE # Python starts thousands of times
 LAB := $(BIN)/python -m sealab
@@ -42,7 +42,10 @@ $(STAMP): requirements-dev.txt pyproject.toml
 setup: $(STAMP) ## make the virtual environment
 
 # --- checks ----------------------------------------------------------------------------------------------------------
-check: $(STAMP) ## format, lint, types, import contracts, generated files, a sample of unit tests and simulated stories (under 3 minutes)
+check: $(STAMP) ## format, lint, types, import contracts, generated files, a sample of unit tests and simulations (about 3 minutes)
+	@$(MAKE) --no-print-directory --output-sync -j 2 check-code check-sample
+
+check-code: $(STAMP)
 	$(BIN)/ruff format --check --quiet .
 	$(BIN)/ruff check --quiet .
 	$(BIN)/mypy
@@ -57,6 +60,8 @@ check: $(STAMP) ## format, lint, types, import contracts, generated files, a sam
 	$(SITE)
 	@# The tests that run later, or only by hand, must at least import.
 	$(BIN)/pytest -qq --collect-only tests/integration tests/e2e tests/chaos tests/conformance | sed '/: [0-9]*$$/d'
+
+check-sample: $(STAMP)
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run sample tests/unit tests/sim
 
 fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ=2000
@@ -65,7 +70,7 @@ fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ
 audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, its data change from outside: make audit AUDIT=--help
 	$(BIN)/python hack/audit.py $(AUDIT)
 
-test: check test-rest-unit ## everything that gates: check, the rest of unit tests and scenarios, integration, the core of e2e
+test: check test-rest-unit ## all that must pass before a merge: check, the rest of unit tests and scenarios, integration, the core of e2e
 	@# Tests of real programs often wait. Simulations have a clock of their own, so they can take the processor time that is left.
 	@mkdir -p build; nice -n 19 $(MAKE) --no-print-directory test-rest-sim >build/test-rest-sim.log 2>&1 & rest=$$!; failed=0; \
 	$(MAKE) --no-print-directory test-integration test-e2e-core || failed=1; \
@@ -77,13 +82,15 @@ test-rest-unit test-rest-sim: test-rest-%: $(STAMP)
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/$*
 
 test-integration: $(STAMP)
-	$(BIN)/pytest -q tests/integration
+	$(BIN)/pytest -q -n 2 --dist loadfile --ignore tests/integration/lab tests/integration
+	@# The lab's own tests look at everything that runs on this computer, so no other lab may start beside them.
+	$(BIN)/pytest -q tests/integration/lab
 
 test-e2e-core: $(STAMP)
 	$(BIN)/pytest -q -m core tests/e2e
 
-E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 tests/e2e
-E2E_GROUPS = $(shell $(BIN)/python tests/e2e/groups.py)
+E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 tests/e2e/$(GROUP)
+E2E_GROUPS = $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/e2e/*/test_*.py)))))
 # Which groups have passed with exactly these files.
 E2E_PASSED = build/e2e/$(shell { git rev-parse HEAD; git diff HEAD; git ls-files -oz --exclude-standard | xargs -0r cat; } | git hash-object --stdin)
 e2e: $(STAMP) ## end-to-end tests on lab machines, group by group; resumes (hours). One group, in two labs: make e2e GROUP=scaling LABS=2
@@ -92,7 +99,7 @@ ifdef GROUP
 	@# Kubernetes is built before the tests that need it: beside other tests, a build would take half the computer.
 	@$(LAB) images $(if $(filter upgrades images,$(GROUP)),'kubernetes:*',kubernetes) >/dev/null
 	@# pytest ends with 5 if a part has no tests.
-	@export E2E_GROUP=$(GROUP); failed=0; $(E2E) -m alone || [ $$? = 5 ] || failed=1; \
+	@failed=0; $(E2E) -m alone || [ $$? = 5 ] || failed=1; \
 	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone' || [ $$? = 5 ] || failed=1; exit $$failed
 else
 	@passed=$(E2E_PASSED); mkdir -p $$passed; failed=''; for group in $(E2E_GROUPS); do \
@@ -121,7 +128,7 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --day-two
 
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200
-	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/test_machine_of_edits.py
+	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/scaling/test_random_edits.py
 
 format: $(STAMP) ## format and fix what can be fixed
 	$(BIN)/ruff format .
@@ -172,4 +179,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-edits image release image-lock setup check audit fuzz test test-rest test-rest-unit test-rest-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-edits image release image-lock setup check check-code check-sample audit fuzz test test-rest test-rest-unit test-rest-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

@@ -45,7 +45,7 @@ def exemptions(path: Path = EXCEPTIONS) -> dict[str, Exemption]:
     return found
 
 
-def judge(report: dict, known: dict[str, Exemption]) -> tuple[list[str], list[str], list[str]]:
+def classify(report: dict, known: dict[str, Exemption]) -> tuple[list[str], list[str], list[str]]:
     """Returns (new vulnerabilities, packages that the service does not know, unused exceptions)."""
     bad, skipped, used = [], [], set()
     for package in report["dependencies"]:
@@ -72,11 +72,11 @@ def main(arguments: list[str] | None = None, *, exceptions: Path = EXCEPTIONS, t
         print(f"NOTHING WAS AUDITED: no advisory service answered: {why}")
         print("name another one with --osv-url, or a file of advisories with --database (see --help)")
         return UNANSWERED
-    bad, skipped, unused = judge(report, {name: one for name, one in known.items() if name not in expired})
+    bad, skipped, unused = classify(report, {name: one for name, one in known.items() if name not in expired})
     for line in bad:
         print(f"vulnerable: {line}")
     for name in sorted(expired):
-        print(f"expired on {known[name].until}, judge it again: {name} of {known[name].package}: {known[name].reason}")
+        print(f"expired on {known[name].until}, assess it again: {name} of {known[name].package}: {known[name].reason}")
     for line in skipped:
         print(f"not asked: {line}")
     for name in unused:

@@ -40,7 +40,7 @@ def write_hosts(cli: Any, environment: Any, target: Path) -> None:
         pki=environment.run(records.management.load_pki()),
     )
     spec = json.loads(cli("status", "-o", "json").out)["spec"]
-    simulation = SimpleNamespace(images=environment.images, world=environment.world, management=management)
+    simulation = SimpleNamespace(**{**vars(environment), "management": management})
     write = first("simulator.release_records:_write_records", "sealcluster.testing.releases:_keep")
     write(simulation, first("sealcluster.api.spec:SealClusterSpec").model_validate(spec), target)
 

@@ -1,5 +1,6 @@
 """What all tests may use."""
 
+import gc
 import os
 
 from hypothesis import settings
@@ -25,3 +26,6 @@ os.environ.pop("SSH_AUTH_SOCK", None)
 # The time of an example says more about what else the computer does than about our code.
 settings.register_profile("shared computer", deadline=None)
 settings.load_profile("shared computer")
+
+# Simulations make millions of short-lived objects beside the many that pytest keeps. By default, the collector would walk those again and again.
+gc.set_threshold(50_000)

@@ -1,7 +1,7 @@
 """Selects which unit tests and simulated scenarios run: all, or a sample that is quick enough for every commit.
 
-The sample leaves out tests marked `thorough`, and all but the first scenario of each file in `tests/sim`. `make check` runs the sample, `make test`
-also runs the rest.
+The sample leaves out tests marked `thorough`, and all but the first scenario of each file that is in `tests/sim` or marked `scenarios`.
+`make check` runs the sample, `make test` also runs the rest.
 """
 
 from itertools import compress
@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-STORIES = Path(__file__).parent / "sim"
+SIMULATIONS = Path(__file__).parent / "sim"
 ALL, SAMPLE, REST = "all", "sample", "rest"
 
 
@@ -31,6 +31,6 @@ def sample(items: list[pytest.Item]):
     seen = set()
     for item in items:
         sampled = item.get_closest_marker("thorough") is None and item.path not in seen
-        if sampled and STORIES in item.path.parents:
+        if sampled and (SIMULATIONS in item.path.parents or item.get_closest_marker("scenarios")):
             seen.add(item.path)
         yield sampled

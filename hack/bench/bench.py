@@ -21,7 +21,7 @@ from typing import Any
 
 import yaml
 
-from sealab import floor, paths, plane
+from sealab import baseline, paths, plane
 from sealab.critical_path import critical_path, lines, steps
 from sealab.gobuild import binary
 from sealab.machines import Lab, MachineSpec, take_down
@@ -112,14 +112,14 @@ def set_up(machines: list[str], images: tuple[str, ...]) -> Iterator[Setup]:
         take_down("bench")
 
 
-def run_floor(masters: int, workers: int, *, upgrade: bool) -> dict[str, float]:
+def run_baseline(masters: int, workers: int, *, upgrade: bool) -> dict[str, float]:
     """Returns the duration of the script that creates a cluster, or upgrades it, and the processor time of the whole computer, in seconds."""
     lab = Lab.up("bench", [MachineSpec(n) for part in names(masters, workers) for n in part])
     try:
-        result = floor.run(lab, *names(masters, workers), version=OLDER if upgrade else VERSION)
+        result = baseline.run(lab, *names(masters, workers), version=OLDER if upgrade else VERSION)
         if upgrade:
-            result = floor.upgrade(lab, *names(masters, workers), version=VERSION)
-        return {"floor_s": result.seconds, "floor_cpu_s": result.cpu_seconds}
+            result = baseline.upgrade(lab, *names(masters, workers), version=VERSION)
+        return {"baseline_s": result.seconds, "baseline_cpu_s": result.cpu_seconds}
     finally:
         take_down("bench")
 
@@ -130,11 +130,11 @@ def run_product(masters: int, workers: int, *, timeline: bool) -> dict[str, floa
         lab, management = setup.lab, setup.management
         sent = _sent_by_host(lab)
         document = _document(lab, setup.registry, masters, workers)
-        busy, epoch = floor.busy_seconds(), time.time()
+        busy, epoch = baseline.busy_seconds(), time.time()
         seconds = setup.apply(document)
         used = {
             "seconds": seconds,
-            "all_cpu_s": floor.busy_seconds() - busy,
+            "all_cpu_s": baseline.busy_seconds() - busy,
             "sent_mb": (_sent_by_host(lab) - sent) / 1e6,
             **_used(setup.process.pid),
             "ssh": _metric(COMMANDS),
@@ -164,9 +164,9 @@ def run_upgrade(masters: int, workers: int, *, timeline: bool) -> dict[str, floa
         _first_pass(setup.home, masters + workers)
         _until_quiet()
         rootfs["ref"] = rootfs["ref"].replace(OLDER, VERSION)
-        busy, epoch = floor.busy_seconds(), time.time()
+        busy, epoch = baseline.busy_seconds(), time.time()
         seconds = setup.apply(document)
-        used = {"seconds": seconds, "all_cpu_s": floor.busy_seconds() - busy, **_used(setup.process.pid), "ssh": _metric(COMMANDS)}
+        used = {"seconds": seconds, "all_cpu_s": baseline.busy_seconds() - busy, **_used(setup.process.pid), "ssh": _metric(COMMANDS)}
         _print_path(setup.lab, epoch, seconds, timeline=timeline)
         return used
 
@@ -320,7 +320,7 @@ def main() -> int:
 
 
 COLUMNS = (
-    ("floor s", 7, 1, "floor_s"),
+    ("baseline s", 7, 1, "baseline_s"),
     ("product s", 9, 1, "seconds"),
     ("ratio", 5, 2, "ratio"),
     ("CPU ratio", 9, 2, "cpu_ratio"),
@@ -342,10 +342,10 @@ def _median(scenario: str, runs: int, *, timeline: bool) -> dict[str, Any]:
     product = run_upgrade if upgrade else run_product
     results = []
     for number in range(runs):
-        result = run_floor(*size, upgrade=upgrade) if number % 2 else {}
+        result = run_baseline(*size, upgrade=upgrade) if number % 2 else {}
         result |= product(*size, timeline=timeline)
-        result = result if number % 2 else result | run_floor(*size, upgrade=upgrade)
-        result |= {"ratio": result["seconds"] / result["floor_s"], "cpu_ratio": result["all_cpu_s"] / result["floor_cpu_s"]}
+        result = result if number % 2 else result | run_baseline(*size, upgrade=upgrade)
+        result |= {"ratio": result["seconds"] / result["baseline_s"], "cpu_ratio": result["all_cpu_s"] / result["baseline_cpu_s"]}
         results.append(result)
         print(json.dumps({"scenario": scenario, **{key: round(value, 2) for key, value in result.items()}}), file=sys.stderr)
     return {"scenario": scenario, **{key: statistics.median(result[key] for result in results) for key in results[0]}}

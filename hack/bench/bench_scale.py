@@ -66,13 +66,13 @@ def measure(masters: int, workers: int, clusters: int, idle: float) -> dict[str,
     """Runs one scenario."""
     with tempfile.TemporaryDirectory(prefix="sealcluster-scale-") as directory:
         home = Path(directory)
-        subprocess.run([sys.executable, str(HERE / "scale_world.py"), str(masters), str(workers), str(home / "world")], check=True)
+        subprocess.run([sys.executable, str(HERE / "scale_model.py"), str(masters), str(workers), str(home / "model")], check=True)
         running: list[subprocess.Popen[str]] = []
         try:
-            api = _child(running, "scale_api.py", str(CRD), str(home / "world"), str(clusters))
+            api = _child(running, "scale_api.py", str(CRD), str(home / "model"), str(clusters))
             assert api.stdout is not None
             port = int(api.stdout.readline())
-            machines = _child(running, "scale_hosts.py", str(home / "world"), str(home / "wire"))
+            machines = _child(running, "scale_hosts.py", str(home / "model"), str(home / "wire"))
             assert machines.stdout is not None
             machines.stdout.readline()
             return _operator(home, port, clusters, idle, running)
@@ -109,7 +109,7 @@ def _operator(home: Path, port: int, clusters: int, idle: float, running: list[s
         "SEALCLUSTER_LOG_LEVEL": "WARNING",
     }
     began = time.monotonic()
-    child = _child(running, "scale_operator.py", str(home / "world"), str(home / "wire"), **settings)
+    child = _child(running, "scale_operator.py", str(home / "model"), str(home / "wire"), **settings)
     while (seen := _ready(port + 1)) < clusters:
         assert child.poll() is None, "the operator ended"
         assert time.monotonic() - began < LIMIT, f"{seen} of {clusters} clusters are ready"

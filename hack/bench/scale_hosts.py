@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
-from sealcluster.core.ports import PKI, Endpoint, FactsQuery, HostTarget
+from sealcluster.core.ports import PKI, ApiServer, FactsQuery, HostTarget
 
 LIMIT = 1 << 26
 IDLE = 30.0
@@ -104,7 +104,7 @@ class WireWorkloads:
     def __init__(self, wire: Wire) -> None:
         self._wire = wire
 
-    def open(self, cluster: str, endpoints: Sequence[Endpoint], domain: str, pki: PKI) -> "WireWorkloads":
+    def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> "WireWorkloads":
         return self
 
     async def facts(self) -> ClusterFacts:

@@ -30,8 +30,8 @@ from simulator.model.timing import Timing
 class BenchAdapters:
     """Replaces `wiring.Adapters`."""
 
-    def __init__(self, world: Path, wire: str) -> None:
-        stored = pickle.loads(world.read_bytes())
+    def __init__(self, model: Path, wire: str) -> None:
+        stored = pickle.loads(model.read_bytes())
         self.clock = SystemClock()
         self._path, self._keys = wire, stored["keys"]
         self._images = ModelImages(Timing(1, 0.0))
@@ -57,14 +57,14 @@ class BenchAdapters:
         )
 
 
-async def operate(world: Path, wire: str) -> None:
+async def operate(model: Path, wire: str) -> None:
     """Run the operator until killed."""
     scale_hosts.raise_file_limit()
     settings = Settings.from_environment()
     assert settings.kubeconfig is not None
     transport = await Transport.from_file(settings.kubeconfig)
     client = KubeClient(transport)
-    manager = Manager(client, BenchAdapters(world, wire), "bench")
+    manager = Manager(client, BenchAdapters(model, wire), "bench")
     metrics = Metrics(manager.reports, durations=manager.durations)
     probes = ProbeServer(
         settings.listen_address, settings.listen_port, alive=str, ready=str, metrics=lambda: (metrics.text(), CONTENT_TYPE)

@@ -12,10 +12,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.backup.store import S3Backups
 from sealcluster.core import user_text
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.ports import PKI, CertificatePolicy, Endpoint, Management
+from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
 from sealcluster.images.mirror import Mirror
@@ -106,7 +107,7 @@ class Adapters:
         """SSH connections and commands so far."""
         return {"connections": self.hosts.counters.connections, "commands": self.hosts.counters.commands}
 
-    def _kubeconfig(self, cluster: str, endpoint: Endpoint, domain: str, pki: PKI) -> str:
+    def _kubeconfig(self, cluster: str, endpoint: ApiServer, domain: str, pki: PKI) -> str:
         # The identity of v1.28 (system:masters) works in every version, also before kubeadm has bound the newer group.
         policy = CertificatePolicy("v1.28.0", "10.96.0.0/22", "cluster.local", OWN_CERTIFICATE_SECONDS, OWN_CERTIFICATE_SECONDS, domain)
         name = cluster.rsplit("/", 1)[-1]
@@ -123,4 +124,4 @@ def _certificates(path: Path) -> str:
     try:
         return user_text.read(path)
     except ValueError as error:
-        raise TerminalError(f"reading the certificates in {path}: {error}", reason="InvalidSpec") from None
+        raise TerminalError(f"reading the certificates in {path}: {error}", reason=Reason.INVALID_SPEC) from None

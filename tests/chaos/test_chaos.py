@@ -88,7 +88,7 @@ def _write_until(env, register, seconds):
     while not env.is_ready():
         if not register.write():
             env.cluster()  # the control-plane host behind this kubeconfig may have been removed
-        assert time.monotonic() < deadline, env.story()
+        assert time.monotonic() < deadline, env.diagnosis()
         time.sleep(1)
 
 

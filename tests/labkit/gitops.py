@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from labkit.gitops_verdicts import Object, Version
+from labkit.gitops_checks import Object, Version
 from sealab.argocd import ArgoCD
 from sealab.plane import Plane
 

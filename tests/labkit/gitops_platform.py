@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 from labkit.cluster import Cluster
-from labkit.gitops_verdicts import Object
+from labkit.gitops_checks import Object
 from labkit.manifests import ROOT
 from labkit.product import Managed, wait_for
 from sealab.argocd import NAMESPACE, ArgoCD
@@ -137,7 +137,7 @@ class Platform:
         try:
             found = wait_for(what, look_while_all_run, seconds, every=0.25)
         except AssertionError as error:
-            raise AssertionError(f"{error}\n{self.story()}") from None
+            raise AssertionError(f"{error}\n{self.diagnosis()}") from None
         self.spans.append((what, time.monotonic() - self.since))
         return found
 
@@ -149,7 +149,7 @@ class Platform:
                 f"reconciliation {number + 1} of {application}", lambda then=before: self.app(application)["status"]["reconciledAt"] != then
             )
 
-    def story(self) -> str:
+    def diagnosis(self) -> str:
         """Returns all statuses and logs for a failure message."""
         objects = [*self._all("applications", NAMESPACE), *self._all("sealclusters", self.namespace)]
         logs = {name: self.argocd.log_tail(name, 20)[-4000:] for name in self.argocd.processes}

@@ -32,7 +32,7 @@ from sealcluster.core.evidence import Evidence
 from sealcluster.rules.preflight import Check
 from sealcluster.status.conditions import Assessment, Cause, moment, phase_word, set_conditions, summarize
 from sealcluster.status.preflight_report import dumps
-from sealcluster.ui.clusters import Snapshot
+from sealcluster.ui.clusters import VisibleClusters
 from sealcluster.ui.server import Pages, Server
 from sealcluster.ui.view import Cluster
 
@@ -104,9 +104,9 @@ class StaticReader:
     """Everybody may see everything. `snapshot` may be replaced at any time."""
 
     def __init__(self, *clusters: Cluster) -> None:
-        self.snapshot = Snapshot(clusters)
+        self.snapshot = VisibleClusters(clusters)
 
-    async def clusters(self) -> Snapshot:
+    async def clusters(self) -> VisibleClusters:
         return self.snapshot
 
     async def evidence(self, cluster: Cluster) -> tuple[Evidence, ...]:

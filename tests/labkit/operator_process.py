@@ -9,6 +9,9 @@ import sys
 import urllib.request
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
+
+from sealcluster.controller.settings import Settings
 
 
 class Operator:
@@ -91,3 +94,9 @@ def free_port() -> int:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         return int(free.getsockname()[1])
+
+
+def settings_from(environment):
+    """The settings of an operator that has exactly these variables."""
+    with patch.dict(os.environ, environment, clear=True):
+        return Settings.from_environment()

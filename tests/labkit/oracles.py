@@ -23,10 +23,10 @@ def kstatus(obj: dict[str, Any]) -> Kstatus:
     if None not in (observed, generation) and observed != generation:
         return "InProgress"
     conditions = status.get("conditions") or []
-    verdicts: dict[str, Kstatus] = {"Reconciling": "InProgress", "Stalled": "Failed"}
+    readings: dict[str, Kstatus] = {"Reconciling": "InProgress", "Stalled": "Failed"}
     for condition in conditions:
-        if condition["status"] == "True" and condition["type"] in verdicts:
-            return verdicts[condition["type"]]
+        if condition["status"] == "True" and condition["type"] in readings:
+            return readings[condition["type"]]
     ready = next((condition["status"] for condition in conditions if condition["type"] == "Ready"), "True")
     return "InProgress" if ready in {"False", "Unknown"} else "Current"
 

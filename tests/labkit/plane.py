@@ -10,6 +10,7 @@ import pytest
 from sealab import plane as planes
 from sealab.plane import Plane
 from sealab.plane.process import Process
+from sealcluster.kube.resources import Resource
 
 
 @contextmanager
@@ -35,3 +36,6 @@ def module_plane() -> Iterator[Plane]:
     """Provides one management plane for all tests of a module."""
     with fresh_plane() as running:
         yield running
+
+
+NAMESPACES = Resource("", "v1", "namespaces", "Namespace", namespaced=False)

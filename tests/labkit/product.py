@@ -171,9 +171,9 @@ class Managed:
         try:
             return wait_for(what, look_while_it_runs, seconds)
         except AssertionError as error:
-            raise AssertionError(f"{error}\n{self.story(name)}") from None
+            raise AssertionError(f"{error}\n{self.diagnosis(name)}") from None
 
-    def story(self, name: str = "ha") -> str:
+    def diagnosis(self, name: str = "ha") -> str:
         """Returns the status and the end of the operator's log for a failure message."""
         status = json.dumps(self.get(name).get("status", {}), indent=1)[:8000]
         return f"status: {status}\nlog: {self.operator.log.read_text(errors='replace')[-4000:]}"

@@ -191,7 +191,7 @@ def _file(prepared: Any, path: str) -> str:
 
 def machines(plane: Plane, outlets: Outlets) -> None:
     """Collect what is on the machines: files that other users than root can read, the journal, and the list of managed files."""
-    for machine in plane.world.machines.values():
+    for machine in plane.model.machines.values():
         for path, entry in machine.files.entries.items():
             if entry.mode & 0o077:
                 outlets.add(f"{machine.name}:{path} of mode {entry.mode:04o}", entry.content.decode(errors="backslashreplace"))

@@ -10,7 +10,7 @@ from simulator.management_plane import Plane
 CRD = Path(__file__).parents[2] / "crds/sealclusters.sealcluster.io.yaml"
 
 
-def supervised(
+def simulate_operator(
     scenario: Callable[[Plane], Awaitable[None]],
     spec: SealClusterSpec,
     *,
@@ -24,7 +24,7 @@ def supervised(
     async def main() -> None:
         plane = Plane(seed, CRD)
         try:
-            plane.wish(spec, **more)
+            plane.submit(spec, **more)
             plane.start()
             if ready:
                 await plane.until(plane.ready, 3600)

@@ -39,7 +39,7 @@ from simulator.simulation import Simulation, describe
 
 DAY = 86400.0
 STEP = 5.0
-"""Virtual seconds between two checks of the world. The operator polls at this pace too: most passes only wait."""
+"""Virtual seconds between two checks of the model. The operator polls at this pace too: most passes only wait."""
 PATIENCE = 2400.0
 """Virtual seconds within which the cluster must be Ready after the last operation."""
 SETTINGS: dict[str, Any] = {
@@ -81,12 +81,12 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
         try:
             await administrator.create()
             for name in names:
-                sim.world.note(f"OPERATION {name}")
+                sim.model.note(f"OPERATION {name}")
                 await (OPERATIONS | MOVES)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             await administrator.repair()
-            outcome.seconds = sim.world.now() - clock.EPOCH
+            outcome.seconds = sim.model.now() - clock.EPOCH
         except AssertionError as error:
             outcome.problems.append(str(error))
         finish(sim, outcome)
@@ -125,10 +125,10 @@ class Administrator:
         self._records.append((management.state, management.pki, management.kubeconfig))
 
     async def wait(self, seconds: float, until: Callable[[Report], bool] = lambda _report: False) -> bool:
-        """Check the world while time passes. True if a report on the newest manifest has ended the wait."""
+        """Check the model while time passes. True if a report on the newest manifest has ended the wait."""
         for _ in range(round(seconds / STEP)):
             await asyncio.sleep(STEP)
-            self._checks.world()
+            self._checks.model()
             operator = self._sim.operators[-1]
             assert operator.task is not None
             assert not operator.task.done(), f"the operator ended: {operator.task.exception()!r}"
@@ -139,7 +139,7 @@ class Administrator:
 
     async def repair(self) -> None:
         """End all faults, and do what the status says until the cluster is Ready."""
-        self._sim.world.note("REPAIR")
+        self._sim.model.note("REPAIR")
         await self.switch_on()
         for host in self._spec["hosts"]:
             host["maintenance"] = False
@@ -167,16 +167,16 @@ class Administrator:
 
     def _apply(self, annotations: dict[str, str] | None = None) -> None:
         self._annotations |= annotations or {}
-        self._sim.world.note(f"apply {self._annotations}")
+        self._sim.model.note(f"apply {self._annotations}")
         spec = SealClusterSpec.model_validate(copy.deepcopy(self._spec))
-        self._sim.wish(spec, annotations=dict(self._annotations))
+        self._sim.submit(spec, annotations=dict(self._annotations))
 
     def _new_value(self) -> str:
         self._requests += 1
         return str(self._requests)
 
     def _control_plane(self) -> list[Machine]:
-        return [self._sim.world.machine(h["name"]) for h in self._spec["hosts"] if "control-plane" in h["roles"]]
+        return [self._sim.model.machine(h["name"]) for h in self._spec["hosts"] if "control-plane" in h["roles"]]
 
     # --- operations ---------------------------------------------------------------------------------------------------
     async def upgrade(self) -> None:
@@ -249,9 +249,9 @@ class Administrator:
     async def switch_off(self) -> None:
         """A machine loses power. Sometimes a control-plane host is given up and replaced; it returns all the same."""
         host = self._rng.choice(self._spec["hosts"])
-        machine, hosts = self._sim.world.machine(host["name"]), self._control_plane()
-        self._sim.world.power_off(machine)
-        first_loss = ACKNOWLEDGE_LOST_ANNOTATION not in self._annotations and "m9" not in self._sim.world.machines
+        machine, hosts = self._sim.model.machine(host["name"]), self._control_plane()
+        self._sim.model.power_off(machine)
+        first_loss = ACKNOWLEDGE_LOST_ANNOTATION not in self._annotations and "m9" not in self._sim.model.machines
         if machine in hosts and len(hosts) == 3 and first_loss and self._rng.random() < 0.5:
             self._spec["hosts"].remove(host)
             self._spec["hosts"].append(specs.host("m9", 9, "control-plane"))
@@ -263,8 +263,8 @@ class Administrator:
 
     async def move_all(self) -> None:
         """All machines are switched off, and on in another network."""
-        for machine in self._sim.world.machines.values():
-            self._sim.world.power_off(machine)
+        for machine in self._sim.model.machines.values():
+            self._sim.model.power_off(machine)
         self._renumber(self._spec["hosts"])
         await self.wait(60)
         await self.switch_on()
@@ -273,14 +273,14 @@ class Administrator:
         subnet = f"10.{self._new_value()}.7"
         for host in hosts:
             host["address"] = f"{subnet}.{host['address'].rpartition('.')[2]}"
-        self._sim.world.network.renumber([(self._sim.world.machine(host["name"]), host["address"]) for host in hosts])
+        self._sim.model.network.renumber([(self._sim.model.machine(host["name"]), host["address"]) for host in hosts])
         self._apply()
 
     async def switch_on(self) -> None:
         """All machines return, with sound disks."""
-        for machine in self._sim.world.machines.values():
+        for machine in self._sim.model.machines.values():
             machine.damages_snapshots = False
-            self._sim.world.power_on(machine)
+            self._sim.model.power_on(machine)
 
 
 OPERATIONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {

@@ -1,4 +1,4 @@
-"""What must hold at every moment of a cluster's life, whatever people do to it. Checked against the model."""
+"""What must hold at every moment of a cluster, whatever people do to it. Checked against the model."""
 
 from __future__ import annotations
 
@@ -36,19 +36,19 @@ class Checks:
         """How often a person has asked for new certificate authorities."""
 
     def report(self, report: Report) -> None:
-        """Check a report of the operator, and the world at that moment."""
+        """Check a report of the operator, and the model at that moment."""
         invariants.check(self._sim, report)
         if report.ready:
             self._record(self._false_ready(report))
-        self.world()
+        self.model()
 
-    def world(self) -> None:
+    def model(self) -> None:
         """Record every violation of this moment."""
-        kube = self._sim.world.kube_of(self._sim.state_id())
+        kube = self._sim.model.kube_of(self._sim.state_id())
         if kube is None:
             return
         members = self._members(kube)
-        servers = [m for m in members if self._sim.world.control_planes.api_up(m, kube, self._sim.world.now())]
+        servers = [m for m in members if self._sim.model.control_planes.api_up(m, kube, self._sim.model.now())]
         self._record(self._second_etcd(servers))
         self._record(self._lost_keys(servers))
         self._record(self._refused_certificates(members, servers))
@@ -57,13 +57,13 @@ class Checks:
 
     def _record(self, violations: Iterator[str]) -> None:
         for text in violations:
-            if text not in self._sim.world.ledger.violations:
-                self._sim.world.violate(text)
+            if text not in self._sim.model.ledger.violations:
+                self._sim.model.violate(text)
 
     def _members(self, kube: ModelKube) -> list[Machine]:
         """Machines of the cluster. What a machine does after it was given up as lost is out of anybody's control."""
         assert self._sim.desired is not None
-        machines = (self._sim.world.machine(str(host.name)) for host in self._sim.desired.spec.hosts)
+        machines = (self._sim.model.machine(str(host.name)) for host in self._sim.desired.spec.hosts)
         return [m for m in machines if m.name in kube.nodes and m.files.exists(KUBELET_CERTIFICATE)]
 
     @staticmethod
@@ -97,10 +97,10 @@ class Checks:
         self._newest_backup = newest
 
     def _repeated_requests(self) -> Iterator[str]:
-        for (name, step, _), count in self._sim.world.ledger.successes.items():
+        for (name, step, _), count in self._sim.model.ledger.successes.items():
             if step == "etcd-restore" and count > 1:
                 yield f"{name}: one request has restored etcd {count} times"
-        for machine in self._sim.world.machines.values():
+        for machine in self._sim.model.machines.values():
             if text := machine.files.text(API_SERVER_CERTIFICATE):
                 self._authorities.add(_issuer(text))
         if len(self._authorities) > self.rotations + 1:
@@ -109,10 +109,10 @@ class Checks:
     def _false_ready(self, report: Report) -> Iterator[str]:
         """Beyond `invariants`: everything runs the spec's version, and the records have the keys in use."""
         spec, pki = report.view.spec, self._sim.management.pki
-        kube = self._sim.world.kube_of(report.view.state.cluster_id)
+        kube = self._sim.model.kube_of(report.view.state.cluster_id)
         assert kube is not None and pki is not None
         version = str(spec.images[0].ref).rpartition(":")[2]
-        yield from upgrades.not_running([self._sim.world.machine(str(h.name)) for h in spec.hosts if not h.maintenance], version)
+        yield from upgrades.not_running([self._sim.model.machine(str(h.name)) for h in spec.hosts if not h.maintenance], version)
         if kube.version != version:
             yield f"Ready although hosts would join with {kube.version} instead of {version}"
         if not self._used_keys <= set(_keys(pki.encryption)):

@@ -1,7 +1,7 @@
 """Numbers every change that an operator makes, and stops the operator before, during or after a chosen one.
 
 Wrappers around the ports of one operator count its changes ("effects"). At the effect with the chosen number they raise `Crash`. Every later
-call of that operator raises `Crash` too, so that none of its ``finally`` blocks can change the world.
+call of that operator raises `Crash` too, so that none of its ``finally`` blocks can change the model.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from sealcluster.core.look import Look
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import (
     PKI,
+    ApiServer,
     Backups,
     BackupTarget,
     Credentials,
     Database,
     DrainPods,
-    Endpoint,
     FactsQuery,
     Fence,
     HostPort,
@@ -258,7 +258,7 @@ class CountedWorkloads:
         self._inner = inner
         self._effects = effects
 
-    def open(self, cluster: str, endpoints: Sequence[Endpoint], domain: str, pki: PKI) -> Workload:
+    def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> Workload:
         return _CountedWorkload(self._inner.open(cluster, endpoints, domain, pki), self._effects)
 
 
@@ -286,6 +286,9 @@ class _CountedWorkload:
         return await self._effects.change(
             f"workload: evict {node}", lambda: self._inner.evict_pods(node, force=force, empty_dir=empty_dir, pods=pods)
         )
+
+    async def unsettled_proxies(self) -> int:
+        return await self._effects.read(self._inner.unsettled_proxies)
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         return await self._effects.read(lambda: self._inner.drain_blockers(node, force=force, empty_dir=empty_dir))

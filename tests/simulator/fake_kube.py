@@ -16,6 +16,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import yaml
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.ports import Clock
 from sealcluster.kube.errors import Answer, Unavailable
 from simulator.fake_api import patches
@@ -107,7 +108,7 @@ class FakeKube:
             raise StatusError(429, "TooManyRequests", "the server has received too many requests", retry_after=1)
         if self.broken > 0:
             self.broken -= 1
-            raise StatusError(500, "InternalError", "etcdserver: request timed out")
+            raise StatusError(500, Reason.INTERNAL_ERROR, "etcdserver: request timed out")
         if self.interfere > 0 and method in ("PATCH", "PUT"):
             self.interfere -= 1
             self._change_object(path)

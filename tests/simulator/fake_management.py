@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import evidence
 from sealcluster.core.errors import StateConflict, TerminalError, TransientError
 from sealcluster.core.evidence import Evidence
@@ -58,7 +59,7 @@ class FakeManagement:
     async def _call(self) -> None:
         await asyncio.sleep(self.latency)
         if self.down:
-            raise TransientError("calling the management API: 503 Service Unavailable", reason="ProgressingWithRetry")
+            raise TransientError("calling the management API: 503 Service Unavailable", reason=Reason.PROGRESSING_WITH_RETRY)
 
     # --- the state ---------------------------------------------------------------------------------------------
     async def load_state(self) -> tuple[StateRecord | None, str]:
@@ -90,7 +91,9 @@ class FakeManagement:
         if self.lost:
             names = ", ".join(f"{self.cluster}-{name}" for name in sorted(self.lost))
             raise TerminalError(
-                f"reading the cluster's PKI: missing Secrets: {names}", reason="PKIMissing", remedy="restore them from a control-plane host"
+                f"reading the cluster's PKI: missing Secrets: {names}",
+                reason=Reason.PKI_MISSING,
+                remedy="restore them from a control-plane host",
             )
         return self.pki
 

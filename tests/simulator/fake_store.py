@@ -6,6 +6,7 @@ import asyncio
 import hashlib
 from collections.abc import Sequence
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import backup_content
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import Backup, Snapshot
@@ -31,7 +32,7 @@ class FakeStore:
     async def _call(self, doing: str) -> None:
         if self.unreachable:
             await asyncio.sleep(TIMEOUT)
-            raise TransientError(f"{doing}: the server does not answer", reason="BackupFailed")
+            raise TransientError(f"{doing}: the server does not answer", reason=Reason.BACKUP_FAILED)
         await asyncio.sleep(0.05)
 
     async def list(self, target: BackupTarget) -> tuple[Backup, ...]:
@@ -48,7 +49,7 @@ class FakeStore:
         await self._call(f"storing a backup in {target.url}")
         await asyncio.sleep(self.slow)
         if self.full:
-            raise TransientError(f"storing a backup in {target.url}: 507 Insufficient Storage", reason="BackupFailed")
+            raise TransientError(f"storing a backup in {target.url}: 507 Insufficient Storage", reason=Reason.BACKUP_FAILED)
         found = backup_content.contents(content)
         assert found == backup_content.Contents(database.size, database.sha256), "the snapshot was damaged on the way"
         files = backup_content.members(records, snapshot, found, sign)

@@ -49,10 +49,10 @@ async def inject(sim: Simulation, faults: list[Fault]) -> Counter[str]:
 
     async def one(fault: Fault) -> None:
         await asyncio.sleep(max(0.0, started + fault.at - asyncio.get_running_loop().time()))
-        sim.world.note(f"FAULT {fault}")
+        sim.model.note(f"FAULT {fault}")
         counts[fault.kind] += 1
         await KINDS[fault.kind](sim, fault)
-        sim.world.note(f"HEALED {fault.kind} target {fault.target}")
+        sim.model.note(f"HEALED {fault.kind} target {fault.target}")
 
     async with asyncio.TaskGroup() as group:
         for fault in faults:
@@ -62,45 +62,45 @@ async def inject(sim: Simulation, faults: list[Fault]) -> Counter[str]:
 
 def machine_of(sim: Simulation, fault: Fault) -> Machine:
     """The machine that a fault targets."""
-    machines = sorted(sim.world.machines.values(), key=lambda m: m.name)
+    machines = sorted(sim.model.machines.values(), key=lambda m: m.name)
     return machines[fault.target % len(machines)]
 
 
 async def _cut(sim: Simulation, fault: Fault) -> None:
     name = machine_of(sim, fault).name
-    sim.world.network.cut.add(name)
+    sim.model.network.cut.add(name)
     await asyncio.sleep(fault.seconds)
-    sim.world.network.cut.discard(name)
+    sim.model.network.cut.discard(name)
 
 
 async def _isolate(sim: Simulation, fault: Fault) -> None:
     name = machine_of(sim, fault).name
-    sim.world.network.isolated.add(name)
+    sim.model.network.isolated.add(name)
     await asyncio.sleep(fault.seconds)
-    sim.world.network.isolated.discard(name)
+    sim.model.network.isolated.discard(name)
 
 
 async def _partition(sim: Simulation, fault: Fault) -> None:
-    machines = sorted(sim.world.machines)
+    machines = sorted(sim.model.machines)
     pair = frozenset((machines[fault.target % len(machines)], machines[(fault.target // 7) % len(machines)]))
-    sim.world.network.partitions.add(pair)
+    sim.model.network.partitions.add(pair)
     await asyncio.sleep(fault.seconds)
-    sim.world.network.partitions.discard(pair)
+    sim.model.network.partitions.discard(pair)
 
 
 async def _power(sim: Simulation, fault: Fault) -> None:
     machine = machine_of(sim, fault)
-    sim.world.power_off(machine)
+    sim.model.power_off(machine)
     await asyncio.sleep(fault.seconds)
-    sim.world.power_on(machine)
+    sim.model.power_on(machine)
 
 
 async def _reboot(sim: Simulation, fault: Fault) -> None:
     machine = machine_of(sim, fault)
     machine.rewrites_hosts = fault.target % 2 == 0
-    sim.world.reboot(machine)
+    sim.model.reboot(machine)
     await asyncio.sleep(120)
-    sim.world.power_on(machine)
+    sim.model.power_on(machine)
 
 
 async def _slow(sim: Simulation, fault: Fault) -> None:
@@ -134,18 +134,18 @@ async def _password(sim: Simulation, fault: Fault) -> None:
 async def _killed_job(sim: Simulation, fault: Fault) -> None:
     machine = machine_of(sim, fault)
     for run in machine.jobs.interrupt():
-        sim.world.note(f"{machine.name}: killed {run.key[0]} #{run.key[2]}")
+        sim.model.note(f"{machine.name}: killed {run.key[0]} #{run.key[2]}")
 
 
 async def _kubelet(sim: Simulation, fault: Fault) -> None:
     machine = machine_of(sim, fault)
     unit = ("kubelet", "containerd", "registry")[fault.target % 3]
-    sim.world.pods.sync(machine, sim.world.now())
+    sim.model.pods.sync(machine, sim.model.now())
     if machine.units.active(unit):
-        machine.units.stop(unit, sim.world.now(), failed=True)
+        machine.units.stop(unit, sim.model.now(), failed=True)
         await asyncio.sleep(fault.seconds)
         if machine.powered:
-            machine.units.start(unit, sim.world.now())
+            machine.units.start(unit, sim.model.now())
 
 
 async def _drift(sim: Simulation, fault: Fault) -> None:

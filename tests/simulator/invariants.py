@@ -12,7 +12,7 @@ from sealcluster.status.report import Report
 from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in
 from simulator.model.machine import MANIFESTS, Machine
-from simulator.model.world import ModelWorld
+from simulator.model.model import Model
 from simulator.simulation import Simulation
 
 
@@ -21,15 +21,15 @@ def _false_claims(sim: Simulation, report: Report) -> list[str]:
     if not report.ready:
         return []
     published = sim.management.kubeconfig is not None
-    return false_ready_claims(sim.world, report.view.spec, report.view.state.cluster_id, published=published)
+    return false_ready_claims(sim.model, report.view.spec, report.view.state.cluster_id, published=published)
 
 
-def false_ready_claims(world: ModelWorld, spec: SealClusterSpec, cluster_id: str, *, published: bool) -> list[str]:
+def false_ready_claims(model: Model, spec: SealClusterSpec, cluster_id: str, *, published: bool) -> list[str]:
     """Reasons why this cluster is not Ready. `published`: a kubeconfig is stored."""
-    kube = world.kube_of(cluster_id)
+    kube = model.kube_of(cluster_id)
     if kube is None:
         return ["Ready although no cluster was ever initialised"]
-    world.control_planes.sync_nodes(kube, world.now())
+    model.control_planes.sync_nodes(kube, model.now())
     found = []
     control_planes = {str(h.name) for h in spec.control_plane()}
     names = {str(h.name) for h in spec.hosts if not h.maintenance or h.name in kube.nodes}
@@ -48,24 +48,24 @@ def false_ready_claims(world: ModelWorld, spec: SealClusterSpec, cluster_id: str
 def check(sim: Simulation, report: Report) -> None:
     """Check one report. Records each broken invariant as a violation."""
     for claim in _false_claims(sim, report):
-        sim.world.violate(claim)
-    check_versions(sim.world, report.view.state.cluster_id)
+        sim.model.violate(claim)
+    check_versions(sim.model, report.view.state.cluster_id)
     owners: dict[str, set[str]] = {}
-    for machine in sim.world.machines.values():
+    for machine in sim.model.machines.values():
         if machine.owner is not None:
             owners.setdefault(machine.owner.name, set()).add(machine.owner.cluster_id)
     for name, ids in owners.items():
         if len(ids) > 1:
-            sim.world.violate(f"host {name} is in two clusters: {sorted(ids)}")
+            sim.model.violate(f"host {name} is in two clusters: {sorted(ids)}")
 
 
-def check_versions(world: ModelWorld, cluster_id: str) -> None:
+def check_versions(model: Model, cluster_id: str) -> None:
     """Kubernetes' rules for versions. Kubelets of control-plane hosts may be newer than the API servers of others: kubeadm's own order of steps."""
-    kube = world.kube_of(cluster_id)
-    machines = [(node, world.machine(node.machine)) for node in kube.nodes.values()] if kube is not None else []
+    kube = model.kube_of(cluster_id)
+    machines = [(node, model.machine(node.machine)) for node in kube.nodes.values()] if kube is not None else []
     servers = sorted({version_numbers(v)[1] for _, machine in machines if (v := api_server_version(machine))})
     if servers and servers[-1] - servers[0] > 1:
-        world.violate(f"API servers of the minor versions {servers} side by side")
+        model.violate(f"API servers of the minor versions {servers} side by side")
     for node, machine in machines:
         kubelet = version_numbers(kubelet_version(machine))
         control_plane = node.control_plane or bool(api_server_version(machine))  # a join labels the Node at its end
@@ -75,28 +75,28 @@ def check_versions(world: ModelWorld, cluster_id: str) -> None:
         stopped = version_numbers(version_in(machine.aside.get("kube-apiserver.yaml", b"").decode()))[1:2]
         newest = max((servers[-1], *stopped)) if control_plane else servers[0]
         if not servers[-1] - MAX_KUBELET_SKEW <= kubelet[1] <= newest:
-            world.violate(f"{machine.name}: a kubelet of minor version {kubelet[1]} beside API servers of {servers}")
+            model.violate(f"{machine.name}: a kubelet of minor version {kubelet[1]} beside API servers of {servers}")
 
 
-def verdict(sim: Simulation) -> list[str]:
+def violations(sim: Simulation) -> list[str]:
     """All violations, and invariants that are broken at the end of the run."""
-    found = violations(sim.world)
+    found = model_violations(sim.model)
     if sim.desired is not None and sim.desired.deleting and sim.operators[-1].finished:
-        found += [f"{m.name} is not clean: {', '.join(m.leftovers())}" for m in sim.world.machines.values() if m.leftovers()]
-        found += [f"{m.name} still belongs to {m.owner.cluster_id}" for m in sim.world.machines.values() if m.owner is not None]
+        found += [f"{m.name} is not clean: {', '.join(m.leftovers())}" for m in sim.model.machines.values() if m.leftovers()]
+        found += [f"{m.name} still belongs to {m.owner.cluster_id}" for m in sim.model.machines.values() if m.owner is not None]
         if sim.management.state is not None or sim.management.pki is not None:
             found.append("the deletion is complete although state or PKI are still stored")
     return list(dict.fromkeys(found))
 
 
-def violations(world: ModelWorld) -> list[str]:
-    """All violations in this world."""
-    found = list(world.ledger.violations)
-    for cluster, count in world.ledger.init_successes.items():
+def model_violations(model: Model) -> list[str]:
+    """All violations in this model."""
+    found = list(model.ledger.violations)
+    for cluster, count in model.ledger.init_successes.items():
         if count != 1:
             found.append(f"kubeadm init succeeded {count} times for cluster {cluster}")
-    for cluster, authorities in world.ledger.ca_certificates.items():
-        known = {ca for ca, kube in world.control_planes.by_ca.items() if kube.owner == cluster}
+    for cluster, authorities in model.ledger.ca_certificates.items():
+        known = {ca for ca, kube in model.control_planes.by_ca.items() if kube.owner == cluster}
         if len(authorities - known) > 1 or (known and authorities - known):
             found.append(f"cluster {cluster} had {len(authorities)} certificate authorities on its machines")
     return found
@@ -105,21 +105,21 @@ def violations(world: ModelWorld) -> list[str]:
 def end_state(sim: Simulation) -> dict[str, Any]:
     """Final state for comparisons, without values that differ between runs (keys, IDs, times)."""
     return {
-        **world_state(sim.world, sim.state_id() if sim.management.state is not None else ""),  # a deleted cluster has no nodes to compare
+        **model_state(sim.model, sim.state_id() if sim.management.state is not None else ""),  # a deleted cluster has no nodes to compare
         "inventory": sorted(sim.management.history[-1].inventory) if sim.management.state else [],
         "guests": sorted(sim.management.history[-1].guests) if sim.management.state else [],
         "records": (sim.management.state is not None, sim.management.pki is not None, sim.management.kubeconfig is not None),
     }
 
 
-def world_state(world: ModelWorld, cluster_id: str) -> dict[str, Any]:
+def model_state(model: Model, cluster_id: str) -> dict[str, Any]:
     """Actual state of the machines and of this cluster."""
-    kube = world.kube_of(cluster_id)
+    kube = model.kube_of(cluster_id)
     if kube is not None:
-        world.control_planes.sync_nodes(kube, world.now())
+        model.control_planes.sync_nodes(kube, model.now())
     return {
-        "machines": {name: _machine(machine) for name, machine in sorted(world.machines.items())},
-        "addresses": held_addresses(world),
+        "machines": {name: _machine(machine) for name, machine in sorted(model.machines.items())},
+        "addresses": held_addresses(model),
         "nodes": {
             n.name: (n.control_plane, n.ready, n.unschedulable, tuple(sorted(n.labels.items())), tuple(sorted(n.taints)))
             for n in (kube.nodes.values() if kube else ())
@@ -130,9 +130,9 @@ def world_state(world: ModelWorld, cluster_id: str) -> dict[str, Any]:
     }
 
 
-def held_addresses(world: ModelWorld) -> list[str]:
+def held_addresses(model: Model) -> list[str]:
     """Addresses of control planes, once for each machine that has one."""
-    return sorted(filter(None, (world.control_planes.held_address(m, world.now()) for m in world.machines.values())))
+    return sorted(filter(None, (model.control_planes.held_address(m, model.now()) for m in model.machines.values())))
 
 
 def _content(machine: Machine, path: str, digest: str) -> str:

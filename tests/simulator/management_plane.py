@@ -25,8 +25,8 @@ from simulator.fake_store import FakeStore
 from simulator.model.certs import ModelCerts
 from simulator.model.images import ModelImages
 from simulator.model.machine import Machine
+from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
-from simulator.model.world import ModelWorld
 from simulator.operator_process import Process
 from simulator.status_contract import StatusHistory, condition
 
@@ -39,11 +39,11 @@ class Plane:
     def __init__(self, seed: int, crd: Path, name: str = "demo") -> None:
         self.seed = seed
         self.name = name
-        self.world = ModelWorld(seed)
+        self.model = Model(seed)
         self.kube = FakeKube(VirtualClock(), crd, latency=0.02)
-        self.images = ModelImages(self.world.timing)
-        self.certs = ModelCerts(self.world.timing)
-        self.workloads = ModelWorkloads(self.world)
+        self.images = ModelImages(self.model.timing)
+        self.certs = ModelCerts(self.model.timing)
+        self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
         self.processes: list[Process] = []
         self._history = StatusHistory()
@@ -56,16 +56,16 @@ class Plane:
         if isinstance(error, BaseExceptionGroup):
             error = error.split(Crash)[1]
         if error is not None and not isinstance(error, Crash):
-            self.world.violate(f"nobody handled: {context.get('message')}: {error!r}")
+            self.model.violate(f"nobody handled: {context.get('message')}: {error!r}")
 
     async def _check_versions(self) -> None:
         """Check every version of the object."""
         async for event, body in self.kube.watch(PLURAL, since=0):
             if event != "DELETED" and body["metadata"]["name"] == self.name:
-                for problem in self._history.check(body, timestamp(datetime.fromtimestamp(self.world.now(), UTC))):
-                    self.world.violate(f"status: {problem}")
+                for problem in self._history.check(body, timestamp(datetime.fromtimestamp(self.model.now(), UTC))):
+                    self.model.violate(f"status: {problem}")
                 for problem in self._claims(body):
-                    self.world.violate(f"status: {problem}")
+                    self.model.violate(f"status: {problem}")
 
     def _claims(self, body: Object) -> list[str]:
         """Reasons why the object must not say Ready for its current generation."""
@@ -75,7 +75,7 @@ class Plane:
         record = self.record()
         spec = SealClusterSpec.model_validate(body["spec"])
         published = ("secrets", NAMESPACE, f"{self.name}-kubeconfig") in self.kube.store.objects
-        return invariants.false_ready_claims(self.world, spec, record.cluster_id if record else "", published=published)
+        return invariants.false_ready_claims(self.model, spec, record.cluster_id if record else "", published=published)
 
     # --- user actions ----------------------------------------------------------------------------------------
     @property
@@ -88,11 +88,11 @@ class Plane:
         body = {"metadata": {"name": name}, "data": secret_data.encode(data)}
         self._apply(("secrets", NAMESPACE, name), body)
 
-    def wish(self, spec: SealClusterSpec, **more: Any) -> None:
+    def submit(self, spec: SealClusterSpec, **more: Any) -> None:
         """``kubectl apply`` of a spec. Adds machines to the network that do not exist yet. `more`: further fields of spec."""
         for host in spec.hosts:
-            if self.world.network.at(str(host.address)) is None:
-                self.world.add(Machine(str(host.name), str(host.address)))
+            if self.model.network.at(str(host.address)) is None:
+                self.model.add(Machine(str(host.name), str(host.address)))
         document = spec.model_dump(mode="json", by_alias=True, exclude_unset=True) | more
         self._apply(self.key, {"metadata": {"name": self.name}, "spec": document})
 
@@ -106,8 +106,8 @@ class Plane:
         """``kubectl delete --wait=false``."""
         record = self.record()
         if record is not None:
-            self.world.deleting.add(record.cluster_id)
-        self.kube.store.now = self.world.now()
+            self.model.deleting.add(record.cluster_id)
+        self.kube.store.now = self.model.now()
         self.kube.store.delete(self.kube.store.kinds[PLURAL], self.key, {})
 
     def delete_namespace(self) -> None:
@@ -118,7 +118,7 @@ class Plane:
             self.kube.store.delete(self.kube.store.kinds[key[0]], key, {})
 
     def _apply(self, key: Key, body: Object) -> None:
-        self.kube.store.now = self.world.now()
+        self.kube.store.now = self.model.now()
         self.kube.store.apply(self.kube.store.kinds[key[0]], key, body, "kubectl", force=True)
 
     # --- stored objects --------------------------------------------------------------------------------------
@@ -150,7 +150,7 @@ class Plane:
     def start(self, crash_at: int = 0, side: str = "before") -> Process:
         """Start a new operator process."""
         process = Process(self, f"operator-{len(self.processes) + 1}", crash_at, side)
-        self.world.note(f"{process.name}: starts")
+        self.model.note(f"{process.name}: starts")
         self.processes.append(process)
         return process
 
@@ -173,19 +173,19 @@ class Plane:
         self._reader.cancel()
         for process in self.processes:
             await process.kill()
-        await self.world.end()
+        await self.model.end()
         self.images.close()
 
     # --- results -------------------------------------------------------------------------------------------
     def problems(self) -> list[str]:
-        """All violations in this world."""
-        return invariants.violations(self.world)
+        """All violations in this model."""
+        return invariants.model_violations(self.model)
 
     def end_state(self) -> dict[str, Any]:
         """Final state for comparisons, without values that differ between runs."""
         record = self.record()
         return {
-            **invariants.world_state(self.world, record.cluster_id if record else ""),
+            **invariants.model_state(self.model, record.cluster_id if record else ""),
             "inventory": sorted(record.inventory) if record else [],
             "secrets": [
                 name for name in self.secrets() if not name.endswith(("-evidence", "-preflight"))

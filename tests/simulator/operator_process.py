@@ -60,7 +60,7 @@ class ModelAdapters:
         """The ports of one cluster. Writes to its records are counted at the API server."""
         plane, rng = self.plane, self.rng
         return Ports(
-            hosts=CountedHosts(ModelHosts(plane.world, self.clock), self.effects),
+            hosts=CountedHosts(ModelHosts(plane.model, self.clock), self.effects),
             images=plane.images,
             certs=plane.certs,
             management=management,

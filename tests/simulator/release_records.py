@@ -46,7 +46,7 @@ def _write_records(sim: Simulation, spec: SealClusterSpec, directory: Path) -> N
     assert sim.management.pki is not None
     (directory / "state.json").write_text(sim.management.state + "\n")
     _write(directory / "authorities.json", asdict(sim.management.pki))
-    for machine in sim.world.machines.values():
+    for machine in sim.model.machines.values():
         _write_machine(machine, directory / "machines" / machine.name)
 
 
@@ -58,10 +58,10 @@ async def restore(directory: Path) -> Simulation:
     sim.images.images = recorded_images(directory)
     sim.management.pki = _parse_pki(_read(directory / "authorities.json"))
     sim.management.state = StateRecord(record.cluster_id, pki_created=True).dumps()
-    sim.wish(spec)
+    sim.submit(spec)
     await create_cluster(sim)
     await sim.operators[-1].kill()
-    for machine in sim.world.machines.values():
+    for machine in sim.model.machines.values():
         restore_machine(machine, directory / "machines" / machine.name)
     sim.management.state = record.dumps()
     sim.management.version += 1

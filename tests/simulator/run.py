@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from simulator import day_two, random_world, scenarios, specs
+from simulator import day_two, random_scenario, scenarios, specs
 from simulator.model.images import FAR, NEWER
 from simulator.scenarios import Scenario, sweep
 
@@ -42,7 +42,7 @@ def main(arguments: list[str] | None = None) -> int:
         logging.disable(logging.CRITICAL)
     if options.crash:
         return _crashes(scenario(options.crash, options.control_planes, options.workers, options.seed), options.every)
-    return _worlds(options)
+    return _runs(options)
 
 
 def scenario(kind: str, control_planes: int, workers: int, seed: int) -> Scenario:
@@ -82,7 +82,7 @@ def _crashes(scenario: Scenario, every: int) -> int:
     return 1 if bad else 0
 
 
-def _worlds(options: argparse.Namespace) -> int:
+def _runs(options: argparse.Namespace) -> int:
     bad: list[int] = []
     totals: Counter[str] = Counter()
     started = time.monotonic()
@@ -104,7 +104,7 @@ def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, 
     """Outcomes in the order of their seeds. Scenarios are independent, so processes can share them."""
     seeds = range(options.seed, options.seed + options.runs)
     run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]]
-    run = day_two.run if options.day_two else partial(random_world.run, upgrade=options.upgrade)
+    run = day_two.run if options.day_two else partial(random_scenario.run, upgrade=options.upgrade)
     if options.jobs == 1:
         yield from map(run, seeds)
         return

@@ -82,10 +82,10 @@ def edit(
     async def scenario(sim: Simulation) -> None:
         await sim.run_until(ready, PATIENCE)
         if created is not None:
-            sim.wish(before)
+            sim.submit(before)
             await sim.until(lambda r: r.view.spec == before and r.ready, PATIENCE)
         await sim.operators[-1].kill()
-        sim.wish(after)
+        sim.submit(after)
         await sim.run_until(lambda r: r.ready and not r.view.leaving, PATIENCE, crash_at, side)
 
     return outcome_of(seed, created or before, scenario, tested=1)
@@ -97,7 +97,7 @@ def delete(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = 
     async def scenario(sim: Simulation) -> None:
         await sim.run_until(ready, PATIENCE)
         await sim.operators[-1].kill()
-        sim.wish(spec, deleting=True)
+        sim.submit(spec, deleting=True)
         await sim.run_until(lambda _report: False, PATIENCE, crash_at, side)
 
     return outcome_of(seed, spec, scenario, tested=1)
@@ -111,7 +111,7 @@ def restore(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str =
         request = await take_snapshots(sim)
         await sim.operators[-1].kill()
         lose_quorum(sim)
-        sim.wish(spec, annotations={RESTORE_ANNOTATION: request})
+        sim.submit(spec, annotations={RESTORE_ANNOTATION: request})
         await sim.run_until(lambda r: r.ready and r.view.state.restore.request == request, PATIENCE, crash_at, side)
 
     return outcome_of(seed, spec, scenario, tested=1)
@@ -123,7 +123,7 @@ def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0,
     async def scenario(sim: Simulation) -> None:
         await sim.run_until(ready, PATIENCE)
         await sim.operators[-1].kill()
-        sim.wish(spec, annotations={ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"})
+        sim.submit(spec, annotations={ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"})
         await sim.run_until(lambda r: r.ready and _authorities_replaced(sim), PATIENCE, crash_at, side)
 
     return outcome_of(seed, spec, scenario, tested=1)
@@ -135,7 +135,7 @@ def rotate_encryption_key(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 
     async def scenario(sim: Simulation) -> None:
         await sim.run_until(ready, PATIENCE)
         await sim.operators[-1].kill()
-        sim.wish(spec, annotations={ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"})
+        sim.submit(spec, annotations={ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"})
         await sim.run_until(lambda r: r.ready and r.view.state.encryption == EncryptionRecord("1"), PATIENCE, crash_at, side)
 
     return outcome_of(seed, spec, scenario, tested=1)
@@ -147,8 +147,8 @@ def _authorities_replaced(sim: Simulation) -> bool:
     if pki is None or not replaced(pki) or rotating(pki):
         return False
     ca = in_use(pki.ca)[0]
-    used = {machine.files.text(f"{PKI}/ca.crt") for machine in sim.world.machines.values()}
-    kubelets = {machine.files.text(KUBELET_CERTIFICATE) for machine in sim.world.machines.values()}
+    used = {machine.files.text(f"{PKI}/ca.crt") for machine in sim.model.machines.values()}
+    kubelets = {machine.files.text(KUBELET_CERTIFICATE) for machine in sim.model.machines.values()}
     return used == {ca} and {certificate_texts.read(text)["issuer"] for text in kubelets} == {certificate_texts.identity(ca)}
 
 
@@ -157,12 +157,12 @@ def take_back(before: SealClusterSpec, after: SealClusterSpec, seed: int, crash_
 
     async def scenario(sim: Simulation) -> None:
         version = (await sim.run_until(ready, PATIENCE)).view.version
-        sim.wish(after)
+        sim.submit(after)
         await sim.until(lambda r: r.view.spec == after and r.ready, PATIENCE)
         await sim.operators[-1].kill()
-        first = sim.world.machine(str(before.control_plane()[0].name))
+        first = sim.model.machine(str(before.control_plane()[0].name))
         revision = next(s.revision for s in first.snapshots if s.version == version)
-        sim.wish(before, annotations={RESTORE_ANNOTATION: f"{first.name}/{revision}"})
+        sim.submit(before, annotations={RESTORE_ANNOTATION: f"{first.name}/{revision}"})
         await sim.run_until(lambda r: r.ready and r.view.state.version == version, PATIENCE, crash_at, side)
 
     return outcome_of(seed, before, scenario, tested=1)
@@ -177,7 +177,7 @@ def back_up(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str =
         await take_snapshots(sim)
         await sim.until(_backed_up(sim), PATIENCE)
         await sim.operators[-1].kill()
-        sim.wish(spec, annotations={SNAPSHOT_ANNOTATION: "again"})
+        sim.submit(spec, annotations={SNAPSHOT_ANNOTATION: "again"})
         await sim.run_until(lambda r: r.ready and request_served(r.view) and _backed_up(sim)(r), PATIENCE, crash_at, side)
 
     return outcome_of(seed, spec, scenario, tested=1)
@@ -210,19 +210,19 @@ def rebuild(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str =
 async def lose_control_plane(sim: Simulation) -> None:
     """Put new machines in the place of all control-plane hosts, and prepare the records for a snapshot of the first one."""
     assert sim.desired is not None
-    lost = [sim.world.machine(str(host.name)) for host in sim.desired.spec.control_plane()]
+    lost = [sim.model.machine(str(host.name)) for host in sim.desired.spec.control_plane()]
     content = content_of(lost[0].snapshots[0])
     digest = hashlib.sha256(content).hexdigest()
     sim.images.snapshots[digest] = content
     spec = sim.desired.spec.dump()
     for number, (machine, host) in enumerate(zip(lost, spec["hosts"], strict=False), start=101):
         assert machine.name == host["name"], "control-plane hosts come first"
-        sim.world.power_off(machine)
+        sim.model.power_off(machine)
         host["address"] = specs.address(number)
         new = Machine(machine.name, host["address"])
         new.era = machine.era + 1
-        sim.world.add(new)
-    sim.wish(SealClusterSpec.model_validate(spec))  # without the request for snapshots
+        sim.model.add(new)
+    sim.submit(SealClusterSpec.model_validate(spec))  # without the request for snapshots
     state, version = await sim.management.load_state()
     assert state is not None
     await sim.management.save_state(state.without_control_plane(digest), version)
@@ -231,8 +231,8 @@ async def lose_control_plane(sim: Simulation) -> None:
 async def take_snapshots(sim: Simulation) -> str:
     """Let every control-plane host take a snapshot. Returns the name of the one on the first host."""
     assert sim.desired is not None
-    sim.wish(sim.desired.spec, annotations={SNAPSHOT_ANNOTATION: "now"})
-    machines = [sim.world.machine(str(host.name)) for host in sim.desired.spec.control_plane()]
+    sim.submit(sim.desired.spec, annotations={SNAPSHOT_ANNOTATION: "now"})
+    machines = [sim.model.machine(str(host.name)) for host in sim.desired.spec.control_plane()]
     await sim.until(lambda _: all(machine.snapshots for machine in machines), PATIENCE)
     return f"{machines[0].name}/{machines[0].snapshots[0].revision}"
 
@@ -241,11 +241,11 @@ def lose_quorum(sim: Simulation) -> None:
     """Destroy the data of all etcd members but the first."""
     assert sim.desired is not None
     for host in sim.desired.spec.control_plane()[1:]:
-        sim.world.machine(str(host.name)).files.remove(ETCD_DATA)
+        sim.model.machine(str(host.name)).files.remove(ETCD_DATA)
 
 
 def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation], Awaitable[object]], tested: int = 0) -> Outcome:
-    """Run a scenario in a new world. `tested`: index of the operator whose effects the outcome lists."""
+    """Run a scenario in a new model. `tested`: index of the operator whose effects the outcome lists."""
     outcome = Outcome(seed)
 
     async def main() -> None:
@@ -253,7 +253,7 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
         sim.on_report = lambda report: invariants.check(sim, report)
         try:
             await scenario(sim)
-            outcome.seconds = sim.world.now() - clock.EPOCH
+            outcome.seconds = sim.model.now() - clock.EPOCH
             assert sim.desired is not None
             if not sim.desired.deleting:
                 await expect_no_changes(sim, outcome)
@@ -279,10 +279,10 @@ async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
 def finish(sim: Simulation, outcome: Outcome, tested: int = 0) -> None:
     """Fill in the outcome from the invariants and the ledger."""
     outcome.effects = list(sim.operators[tested].effects.names) if len(sim.operators) > tested else []
-    outcome.problems += invariants.verdict(sim)
+    outcome.problems += invariants.violations(sim)
     outcome.state = invariants.end_state(sim)
-    outcome.trace = list(sim.world.ledger.trace)
-    repeated = [(key, n) for key, n in sim.world.ledger.successes.items() if n > 1 and key[1] != "hosts"]
+    outcome.trace = list(sim.model.ledger.trace)
+    repeated = [(key, n) for key, n in sim.model.ledger.successes.items() if n > 1 and key[1] != "hosts"]
     outcome.repeated = [f"{machine}: {step} succeeded {n} times" for (machine, step, _), n in repeated]
 
 

@@ -1,4 +1,4 @@
-"""Runs the real engine against the model: operators start, die and are replaced while the simulated world continues."""
+"""Runs the real engine against the model: operators start, die and are replaced while the model continues."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ from simulator.model.certs import ModelCerts
 from simulator.model.host import ModelHosts
 from simulator.model.images import ModelImages
 from simulator.model.machine import Machine
+from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
-from simulator.model.world import ModelWorld
 
 RESTART = 5.0
 """Seconds before an engine is started again after a transient error, as the manager does."""
@@ -62,17 +62,17 @@ class Operator:
 
 
 class Simulation:
-    """One world with one cluster. Create it inside a running `VirtualLoop`."""
+    """One model with one cluster. Create it inside a running `VirtualLoop`."""
 
     def __init__(self, seed: int = 0, spec: SealClusterSpec | None = None, name: str = "demo") -> None:
         self.seed = seed
         self.name = name
         self.random = random.Random(seed)
-        self.world = ModelWorld(seed)
+        self.model = Model(seed)
         self.management = FakeManagement(name)
-        self.images = ModelImages(self.world.timing)
-        self.certs = ModelCerts(self.world.timing)
-        self.workloads = ModelWorkloads(self.world)
+        self.images = ModelImages(self.model.timing)
+        self.certs = ModelCerts(self.model.timing)
+        self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
         self.pace = Pace()
         """Polling pace, shared by all operators of this process. Several simulations may share one."""
@@ -81,7 +81,7 @@ class Simulation:
         self.on_report: Callable[[Report], None] = lambda _report: None
         asyncio.get_running_loop().set_exception_handler(self._unhandled)
         if spec is not None:
-            self.wish(spec)
+            self.submit(spec)
 
     def _unhandled(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         """Record unhandled exceptions as violations. Tasks of dead operators end with `Crash`, which is expected."""
@@ -89,20 +89,20 @@ class Simulation:
         if isinstance(error, BaseExceptionGroup):
             error = error.split(Crash)[1]
         if error is not None and not isinstance(error, Crash):
-            self.world.ledger.violate(loop.time(), f"nobody handled: {context.get('message')}: {error!r}")
+            self.model.ledger.violate(loop.time(), f"nobody handled: {context.get('message')}: {error!r}")
 
     # --- the spec ----------------------------------------------------------------------------------------------
-    def wish(self, spec: SealClusterSpec, **more: Any) -> None:
+    def submit(self, spec: SealClusterSpec, **more: Any) -> None:
         """Change the spec (a new generation). Adds machines to the network that do not exist yet."""
         generation = self.desired.generation + 1 if self.desired else 1
         self.desired = Desired(self.name, "default", generation, spec, **more)
         for host in spec.hosts:
-            if self.world.network.at(str(host.address)) is None:
-                self.world.add(Machine(str(host.name), str(host.address)))
+            if self.model.network.at(str(host.address)) is None:
+                self.model.add(Machine(str(host.name), str(host.address)))
         if self.desired.deleting:
             record = self.state_id()
             if record:
-                self.world.deleting.add(record)
+                self.model.deleting.add(record)
         for operator in self.operators:
             if operator.engine is not None and not operator.effects.dead:
                 operator.engine.update(self.desired)
@@ -126,7 +126,7 @@ class Simulation:
         effects.on_death = operator.died.set
         rng = random.Random(f"{self.seed}/{number}")
         ports = Ports(
-            hosts=CountedHosts(ModelHosts(self.world, operator.clock), effects),
+            hosts=CountedHosts(ModelHosts(self.model, operator.clock), effects),
             images=self.images,
             certs=self.certs,
             management=CountedManagement(self.management, effects),
@@ -145,7 +145,7 @@ class Simulation:
 
         context = contextvars.copy_context()
         context.run(OWNER.set, operator.tasks)
-        self.world.note(f"{operator.name}: starts")
+        self.model.note(f"{operator.name}: starts")
         self.operators.append(operator)
         operator.task = asyncio.get_running_loop().create_task(
             self._supervise(operator, ports, listen), name=operator.name, context=context
@@ -163,7 +163,7 @@ class Simulation:
                 operator.finished = True
                 return
             except TransientError as error:
-                self.world.note(f"{operator.name}: the engine ended: {error}")
+                self.model.note(f"{operator.name}: the engine ended: {error}")
                 await asyncio.sleep(RESTART)
 
     async def until(self, holds: Callable[[Report], bool], limit: float, operator: Operator | None = None) -> Report:
@@ -206,7 +206,7 @@ class Simulation:
         """Stop operators and machines."""
         for operator in self.operators:
             await operator.kill()
-        await self.world.end()
+        await self.model.end()
         self.images.close()
 
 
@@ -219,7 +219,7 @@ def describe(report: Report | None) -> str:
     """Summarize a report in a few lines, for debugging."""
     if report is None:
         return "no report"
-    lines = [f"ready={report.ready} unhealthy={report.view.unhealthy!r} step={report.step}"]
+    lines = [f"ready={report.ready} unhealthy={report.view.first_unhealthy!r} step={report.step}"]
     lines += [f"running {a.key}" for a in report.running.values()]
     for name, plan in report.plans.items():
         lines += [f"plan {name}: {a.title} on {a.host or 'cluster'} waiting for {a.waiting_for!r} why {a.why!r}" for a in plan.actions]

@@ -11,7 +11,7 @@ from typing import Any
 from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import ConditionType
 from sealcluster.core.images import version_numbers
-from sealcluster.core.updates import FILES, INIT_SCRIPT
+from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from simulator import invariants, specs
 from simulator.model.control_plane import api_server_version, kubelet_version
@@ -44,7 +44,7 @@ def drawn(seed: int, before: SealClusterSpec) -> SealClusterSpec:
 
 
 async def change_of_mind(sim: Simulation, seed: int, before: SealClusterSpec) -> None:
-    """In some worlds, the upgrade is taken back in the middle or after its end, and in some of these it is wanted again."""
+    """In some scenarios, the upgrade is taken back in the middle or after its end, and in some of these it is wanted again."""
     rng = random.Random(f"mind/{seed}")
     if sim.desired is None or rng.random() < 0.5:
         return
@@ -53,16 +53,16 @@ async def change_of_mind(sim: Simulation, seed: int, before: SealClusterSpec) ->
     old = before.dump() | {"rollout": after.dump()["rollout"]}
     if rng.random() < 0.3:
         old |= {"kubeadm": after.dump()["kubeadm"]}
-    sim.wish(SealClusterSpec.model_validate(old))
+    sim.submit(SealClusterSpec.model_validate(old))
     if rng.random() < 0.3:
         await asyncio.sleep(rng.uniform(0, 900))
-        sim.wish(after)
+        sim.submit(after)
 
 
 async def block_drains(sim: Simulation, seed: int) -> None:
-    """In some worlds, a disruption budget blocks the drain of one node for a while."""
+    """In some scenarios, a disruption budget blocks the drain of one node for a while."""
     rng = random.Random(f"budget/{seed}")
-    kube = sim.world.kube_of(sim.state_id())
+    kube = sim.model.kube_of(sim.state_id())
     if kube is None or rng.random() < 0.6:
         return
     name = rng.choice(sorted(kube.nodes))
@@ -80,11 +80,11 @@ async def do_as_asked(sim: Simulation) -> None:
             continue
         command = re.search(rf"({APPROVE_ANNOTATION}|{RESTORE_ANNOTATION})=([^\s;]+)", report.conditions[ConditionType.RECONCILING].message)
         if command:
-            sim.wish(sim.desired.spec, annotations={command[1]: command[2]})
+            sim.submit(sim.desired.spec, annotations={command[1]: command[2]})
 
 
 class Watcher:
-    """Looks at the world every two seconds. Reports alone would miss short moments."""
+    """Looks at the model every two seconds. Reports alone would miss short moments."""
 
     def __init__(self, sim: Simulation) -> None:
         self._sim = sim
@@ -105,7 +105,7 @@ class Watcher:
     async def run(self) -> None:
         """Never ends."""
         while True:
-            kube = self._sim.world.kube_of(self._sim.state_id())
+            kube = self._sim.model.kube_of(self._sim.state_id())
             if self._sim.desired is not None and self._sim.desired.spec not in self._specs[-1:]:
                 self._specs.append(self._sim.desired.spec)
             if kube is not None:
@@ -113,18 +113,18 @@ class Watcher:
             await asyncio.sleep(2.0)
 
     def _look(self, kube: ModelKube) -> None:
-        invariants.check_versions(self._sim.world, kube.owner)
-        now = self._sim.world.now()
+        invariants.check_versions(self._sim.model, kube.owner)
+        now = self._sim.model.now()
         restores = any(state.restore.running for state in self._sim.management.history[-1:])
         if kube.writes < self._writes and not restores:
-            self._sim.world.violate(f"{self._writes - kube.writes} acknowledged writes are lost")
-        if any(self._sim.world.control_planes.api_up(machine, kube, now) for machine in self._sim.world.machines.values()):
+            self._sim.model.violate(f"{self._writes - kube.writes} acknowledged writes are lost")
+        if any(self._sim.model.control_planes.api_up(machine, kube, now) for machine in self._sim.model.machines.values()):
             kube.writes += 1
         self._writes = kube.writes
         cordoned = {node.name for node in kube.nodes.values() if node.cordoned}
         self.drains.update(cordoned - self._cordoned)
         if len(cordoned) > int(self._specs[-1].rollout.max_unavailable):
-            self._sim.world.violate(f"drained at the same time: {', '.join(sorted(cordoned))}")
+            self._sim.model.violate(f"drained at the same time: {', '.join(sorted(cordoned))}")
         self._cordoned = cordoned
         voters = kube.etcd.voters()
         for member in voters:
@@ -133,14 +133,14 @@ class Watcher:
             else:
                 self._down.setdefault(member.machine, now)
         for member in voters:
-            machine = self._sim.world.machine(member.machine)
+            machine = self._sim.model.machine(member.machine)
             others = [m for m in voters if m is not member and now - self._down.get(m.machine, now) < NOTICED]
             for job in machine.jobs.running():
                 if job.kind in DISTURBING and job.key[0] != REGISTRY_JOB and (key := (machine.name, *job.key)) not in self._seen:
                     self._seen.add(key)
                     if len(voters) > 1 and len(others) <= len(voters) // 2:
                         down = ", ".join(name for name in self._down if name != machine.name)
-                        self._sim.world.violate(f"{machine.name}: {job.key[0]} begins while etcd on {down} is down")
+                        self._sim.model.violate(f"{machine.name}: {job.key[0]} begins while etcd on {down} is down")
 
 
 def not_running(machines: list[Machine], version: str) -> list[str]:
@@ -148,7 +148,7 @@ def not_running(machines: list[Machine], version: str) -> list[str]:
     found = []
     for machine in machines:
         steps = list(machine.journal)
-        if steps.index(INIT_SCRIPT) < steps.index(FILES):
+        if steps.index(INIT_SCRIPT) < steps.index(ROOTFS_FILES_JOB):
             found.append(f"{machine.name}: Ready with files that are not installed")
         versions = {kubelet_version(machine), api_server_version(machine) or version}
         if any(version_numbers(v) != version_numbers(version) for v in versions):

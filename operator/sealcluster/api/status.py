@@ -31,7 +31,9 @@ MAX_TIMELINE = 300
 MAX_CLUSTERFILE = 262144
 """Characters of status.clusterfile."""
 
-MAX_VERSION, MAX_ARCH, MAX_RETRY = 64, 16, 128
+MAX_VERSION = 64
+MAX_ARCH = 16
+MAX_RETRY = 128
 """Characters of texts from images, hosts, Nodes and annotations. `sealcluster.status.builder` truncates longer ones."""
 
 Time = Annotated[str, StringConstraints(max_length=40), Field(json_schema_extra={"format": "date-time"})]

@@ -19,6 +19,7 @@ from typing import IO, Any, TypeVar
 
 import pyrage
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import backup_content, user_text
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.ports import Database, Records
@@ -38,7 +39,7 @@ def parse_recipients(keys: Sequence[str]) -> list[pyrage.x25519.Recipient]:
         except pyrage.RecipientError as error:
             raise TerminalError(
                 f"encrypting a backup: {key} is not a public key of age",
-                reason="BackupFailed",
+                reason=Reason.BACKUP_FAILED,
                 remedy="correct spec.etcd.backup.recipients",
             ) from error
     return found
@@ -83,7 +84,7 @@ class _Loop:
         """Run this in the event loop, and return its result in the thread."""
         if self._stopped:
             work.close()
-            raise TransientError("storing a backup: it was interrupted", reason="BackupFailed")
+            raise TransientError("storing a backup: it was interrupted", reason=Reason.BACKUP_FAILED)
         self._awaited = awaited = asyncio.run_coroutine_threadsafe(work, self._loop)
         return awaited.result()
 
@@ -156,7 +157,7 @@ class _TarSource:
             size += len(block)
             yield block
         if (size, digest.hexdigest()) != (database.size, database.sha256):
-            raise TransientError("storing a backup: the snapshot was damaged on its way from the host", reason="BackupFailed")
+            raise TransientError("storing a backup: the snapshot was damaged on its way from the host", reason=Reason.BACKUP_FAILED)
         yield _padding(size) + bytes(2 * tarfile.BLOCKSIZE)
 
 
@@ -193,11 +194,13 @@ def read_identities(path: Path) -> list[pyrage.x25519.Identity]:
         keys = [line.strip() for line in lines if line.strip() and not line.startswith("#")]
         found = [pyrage.x25519.Identity.from_str(key) for key in keys]
     except (OSError, ValueError) as error:
-        raise TerminalError(f"{doing}: {getattr(error, 'strerror', None) or error}", reason="InvalidSpec") from None
+        raise TerminalError(f"{doing}: {getattr(error, 'strerror', None) or error}", reason=Reason.INVALID_SPEC) from None
     except pyrage.IdentityError:  # its message may quote the key
-        raise TerminalError(f"{doing}: it holds a line that is no private key of age (AGE-SECRET-KEY-1…)", reason="InvalidSpec") from None
+        raise TerminalError(
+            f"{doing}: it holds a line that is no private key of age (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC
+        ) from None
     if not found:
-        raise TerminalError(f"{doing}: it holds no private key of age (AGE-SECRET-KEY-1…)", reason="InvalidSpec")
+        raise TerminalError(f"{doing}: it holds no private key of age (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC)
     return found
 
 
@@ -214,7 +217,7 @@ def open_backup(path: Path, identities: Sequence[pyrage.x25519.Identity], databa
 
 
 def _refused(path: Path, why: str, remedy: str = "use another backup") -> TerminalError:
-    return TerminalError(f"reading the backup {path}: {why}", reason="InvalidSpec", remedy=remedy)
+    return TerminalError(f"reading the backup {path}: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
 
 
 @contextmanager

@@ -15,6 +15,7 @@ import obstore
 from obstore.store import S3Store
 from yarl import URL
 
+from sealcluster.api.conditions import Reason
 from sealcluster.backup.archive import encrypted, parse_recipients
 from sealcluster.core import backup_content
 from sealcluster.core.errors import SealError, TerminalError, TransientError
@@ -140,8 +141,10 @@ def _newest(store: S3Store, url: str, folder: str) -> str:
         return max(found)[1]
     if folders:
         names = ", ".join(f"s3://{urlsplit(url).netloc}/{name}" for name in folders)
-        raise TerminalError(f"choosing a backup in {url}: there are several clusters", reason="InvalidSpec", remedy=f"use one of {names}")
-    raise TerminalError(f"choosing a backup in {url}: there is none", reason="InvalidSpec")
+        raise TerminalError(
+            f"choosing a backup in {url}: there are several clusters", reason=Reason.INVALID_SPEC, remedy=f"use one of {names}"
+        )
+    raise TerminalError(f"choosing a backup in {url}: there is none", reason=Reason.INVALID_SPEC)
 
 
 async def _check_endpoint(target: BackupTarget) -> None:
@@ -153,7 +156,7 @@ async def _check_endpoint(target: BackupTarget) -> None:
     if not target.endpoint.startswith("https://"):
         raise TerminalError(
             f"connecting to {target.endpoint}: it does not use TLS",
-            reason="BackupFailed",
+            reason=Reason.BACKUP_FAILED,
             remedy="use https://, or allow plain HTTP for this host in the operator's settings",
         )
     addresses = {host}
@@ -162,7 +165,7 @@ async def _check_endpoint(target: BackupTarget) -> None:
     if any(map(is_local_address, addresses)):
         raise TerminalError(
             f"connecting to {target.endpoint}: it is an address of the operator's own machine",
-            reason="BackupFailed",
+            reason=Reason.BACKUP_FAILED,
             remedy="correct spec.etcd.backup.endpoint",
         )
 
@@ -182,7 +185,7 @@ def _explained(doing: str, trust: str = "name its certificate authority in spec.
         remedy = trust if cause == _UNTRUSTED else "check the store, and the endpoint and credentials for it"
         if _WANTS_VIRTUAL_HOST.search(cause):
             remedy = "set spec.etcd.backup.addressingStyle: VirtualHost"
-        raise TransientError(f"{doing}: {cause}", reason="BackupFailed", remedy=remedy) from error
+        raise TransientError(f"{doing}: {cause}", reason=Reason.BACKUP_FAILED, remedy=remedy) from error
 
 
 def _cause(error: BaseException) -> str:

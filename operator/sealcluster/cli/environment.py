@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 from urllib.parse import urlsplit
 
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read_documents, unreadable
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
@@ -140,7 +141,7 @@ def registry_proxy(insecure_registries: Sequence[str]) -> tuple[str, tuple[str, 
         # The message leaves out the value, because it may contain a password.
         raise TerminalError(
             "reading HTTPS_PROXY: it is not the URL of an HTTP proxy",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="set it to http://HOST:PORT, or unset it",
         )
     if "http" not in proxies:
@@ -167,10 +168,10 @@ def _check_kubeconfig(kubeconfig: Path | None) -> None:
         if path.is_file():
             read_kubeconfig(path)  # the client library reads it without limits
     if kubeconfig is not None and not kubeconfig.is_file():
-        raise TerminalError(f"reading the kubeconfig {kubeconfig}: no such file", reason="InvalidSpec")
+        raise TerminalError(f"reading the kubeconfig {kubeconfig}: no such file", reason=Reason.INVALID_SPEC)
     if kubeconfig is None and not any(path.is_file() for path in default_kubeconfigs()):
         raise TerminalError(
             f"connecting to the management cluster: there is no kubeconfig {' or '.join(map(str, default_kubeconfigs()))}",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="pass --kubeconfig FILE or set KUBECONFIG",
         )

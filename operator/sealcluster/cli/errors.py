@@ -13,6 +13,7 @@ import typer
 import typer.core
 
 from sealcluster.api import InvalidSealCluster
+from sealcluster.api.conditions import Reason
 from sealcluster.cli import habits, log_files
 from sealcluster.core.errors import SealError, TerminalError
 
@@ -32,7 +33,7 @@ INTERNAL = 70
 INTERRUPTED = 130
 """Stopped by the user. The same command resumes."""
 
-_INVALID_REQUEST = frozenset({"InvalidSpec", "DuplicateAddress", "ImmutableField", "UpgradeNotSupported"})
+_INVALID_REQUEST = frozenset({Reason.INVALID_SPEC, Reason.DUPLICATE_ADDRESS, Reason.IMMUTABLE_FIELD, Reason.UPGRADE_NOT_SUPPORTED})
 """Reasons that concern the request, not hosts or registries."""
 
 

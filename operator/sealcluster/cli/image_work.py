@@ -24,9 +24,9 @@ from sealcluster.cli.state.settings import Settings
 from sealcluster.core.builtin import Origin, is_built_in
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, ImageInfo, version_numbers
+from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.core.ports import PullAuth
 from sealcluster.core.upgrade_path import minors_between
-from sealcluster.core.view import ARCHITECTURES
 from sealcluster.images.assembly import export
 from sealcluster.images.assembly.export import Images, Saved
 from sealcluster.images.assembly.workshop import Workshop

@@ -8,7 +8,7 @@ from dataclasses import replace
 import typer
 
 from sealcluster.api import InvalidSealCluster, SealCluster, validate_change
-from sealcluster.api.conditions import ConditionType
+from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
@@ -20,7 +20,7 @@ from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.core.errors import TerminalError, TransientError
-from sealcluster.core.view import HostView
+from sealcluster.core.host_view import HostView
 from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
 from sealcluster.status.builder import History
@@ -107,7 +107,7 @@ def _refuse_deleting(cluster: SealCluster) -> None:
     if cluster.deleting:
         raise TerminalError(
             f"changing {cluster.name}: it is being deleted",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy=f"finish the deletion first: sealcluster delete {cluster.name} --reset --yes",
         )
 

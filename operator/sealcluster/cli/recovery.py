@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import SealCluster
+from sealcluster.api.conditions import Reason
 from sealcluster.backup.archive import Opened
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.errors import print_message
@@ -103,7 +104,7 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
 def _exists(records: Records, what: str) -> TerminalError:
     return TerminalError(
         f"recovering {records.name}: {records.directory} {what}",
-        reason="InvalidSpec",
+        reason=Reason.INVALID_SPEC,
         remedy="use another state directory (--state), or move this one away if its content is damaged",
     )
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, SealCluster, validate_change
+from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.cli.state.readonly import NoImages
 from sealcluster.core.errors import TerminalError, TransientError
@@ -51,7 +52,9 @@ def refuse_ineffective(name: str, machine: str, recorded: str, *, stays: bool) -
     """Raises TerminalError if `--acknowledge-lost` would have no effect for this host."""
     ineffective = ineffective_acknowledgement(name, machine, recorded, stays=stays)
     if ineffective is not None:
-        raise TerminalError(f"reading --acknowledge-lost {name}={machine}: {ineffective[0]}", reason="InvalidSpec", remedy=ineffective[1])
+        raise TerminalError(
+            f"reading --acknowledge-lost {name}={machine}: {ineffective[0]}", reason=Reason.INVALID_SPEC, remedy=ineffective[1]
+        )
 
 
 def holder_identity() -> str:

@@ -16,7 +16,6 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
 from sealcluster.engine import Report
-from sealcluster.status.report import as_reason
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
 OBJECT = ("namespace", "name")
@@ -63,7 +62,7 @@ class ReportCollector(Collector):
             for state, number in _host_states(report).items():
                 hosts.add_metric((*labels, state), number)
             found = (*report.problems, *report.housekeeping_problems)
-            for reason, number in Counter(str(as_reason(problem.reason)) for problem in found).items():
+            for reason, number in Counter(str(problem.reason) for problem in found).items():
                 problems.add_metric((*labels, reason), number)
             expiries = [host.soonest_expiry for host in view.hosts.values() if host.soonest_expiry is not None]
             if expiries:

@@ -300,7 +300,7 @@ class Reconciler:
             return
         if (self._body.get("spec") or {}).get("paused") is True:  # a pause holds whatever else is wrong
             spec = spec.model_copy(update={"paused": True})
-        self._manage(spec, Problem(str(errors[0].reason), f"{message}; the previous spec stays in force", cluster=True))
+        self._manage(spec, Problem(errors[0].reason, f"{message}; the previous spec stays in force", cluster=True))
 
     async def _last_accepted(self) -> SealClusterSpec | None:
         """The last accepted spec that fits the cluster; None if there is none. One that was changed during `kubeadm init` may not fit."""

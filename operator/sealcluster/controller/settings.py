@@ -5,16 +5,18 @@ docs/operator.md lists them for users.
 
 from __future__ import annotations
 
-import dataclasses
 import os
 import re
 import socket
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any, Literal
 from urllib.parse import urlsplit
 
+from pydantic import AfterValidator, BeforeValidator, Field, InstanceOf, ValidationError
+from pydantic_settings import BaseSettings, SettingsConfigDict
+
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.images.mirror import Mirror
 
@@ -23,30 +25,12 @@ _SERVICE_LINK = re.compile(r".*_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP
 """Variables that Kubernetes sets for each Service in the namespace. Those of a Service named sealcluster-… begin with our prefix."""
 
 
-def _list(text: str) -> tuple[str, ...]:
-    return tuple(part.strip() for part in text.split(",") if part.strip())
-
-
-def _path(text: str) -> Path | None:
-    return Path(text) if text else None
-
-
-def _one_of(*choices: str) -> Callable[[str], str]:
-    def parse(text: str) -> str:
-        if text not in choices:
-            raise ValueError(f"must be one of {', '.join(choices)}")
-        return text
-
-    return parse
-
-
-def _port(text: str) -> int:
-    if not 0 <= int(text) < 65536:
-        raise ValueError("must be a port, 0 to 65535")
-    return int(text)
-
-
 _UNITS = {"": 1, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40}
+
+
+def _from_text(parse: Callable[[str], Any]) -> BeforeValidator:
+    """Parses the text of a variable. Defaults and arguments have their type already."""
+    return BeforeValidator(lambda value: parse(value) if isinstance(value, str) else value)
 
 
 def _bytes(text: str) -> int:
@@ -77,89 +61,72 @@ def _lease(text: str) -> tuple[str, str] | None:
     return (namespace, name) if text else None
 
 
-_PARSERS: Mapping[str, Callable[[str], Any]] = {
-    "namespaces": _list,
-    "kubeconfig": _path,
-    "listen_port": _port,
-    "log_format": _one_of("json", "console"),
-    "log_level": _one_of("DEBUG", "INFO", "WARNING", "ERROR"),
-    "store": Path,
-    "archives": Path,
-    "insecure_registries": _list,
-    "extra_ca": _path,
-    "store_limit": _bytes,
-    "proxy": _proxy,
-    "no_proxy": _list,
-    "mirror": _mirror,
-    "exit_seconds": float,
-    "ui_tls": _path,
-    "ui_port": _port,
-    "lease": _lease,
-}
-"""Parsers by field. Other fields take the text unchanged."""
+_Items = Annotated[tuple[str, ...], _from_text(lambda text: [item.strip() for item in text.split(",") if item.strip()])]
+_OptionalPath = Annotated[Path | None, _from_text(lambda text: text or None)]
+_Port = Annotated[int, Field(ge=0, le=65535)]
 
 
-@dataclass(frozen=True, slots=True)
-class Settings:
+class Settings(BaseSettings):
     """Each field is read from the variable ``SEALCLUSTER_<NAME>``. Items of lists are separated by commas."""
 
-    namespaces: tuple[str, ...] = ()
+    model_config = SettingsConfigDict(env_prefix=PREFIX, enable_decoding=False, frozen=True, hide_input_in_errors=True)
+
+    namespaces: _Items = ()
     """Namespaces to watch. Default: all."""
-    kubeconfig: Path | None = None
+    kubeconfig: _OptionalPath = None
     """Kubeconfig of the management cluster. Default: the pod's ServiceAccount."""
     listen_address: str = "0.0.0.0"  # nosec B104  # kubelet and Prometheus connect to the pod's address
     """Listen address for probes and metrics. Kubelet and Prometheus connect to the pod's address."""
-    listen_port: int = 8080
+    listen_port: _Port = 8080
     """Port for probes and metrics. 0 selects a free port."""
-    log_format: str = "json"
+    log_format: Literal["json", "console"] = "json"
     """``json`` (one object per line) or ``console`` (for people)."""
-    log_level: str = "INFO"
+    log_level: Literal["DEBUG", "INFO", "WARNING", "ERROR"] = "INFO"
     """Minimum level: ``DEBUG``, ``INFO``, ``WARNING`` or ``ERROR``."""
     store: Path = Path("/var/lib/sealcluster")
     """Directory of the content store. It is only a cache and can be deleted."""
-    store_limit: int = 40 << 30
+    store_limit: Annotated[int, _from_text(_bytes)] = 40 << 30
     """Maximum size of the content store in bytes, or with a unit (``40Gi``). The oldest content that no cluster needs is removed first."""
     archives: Path = Path("/var/lib/sealcluster/archives")
     """The only directory from which image archives (`oci-archive:`, `docker-archive:`) are read."""
-    insecure_registries: tuple[str, ...] = ()
+    insecure_registries: _Items = ()
     """Registries and S3 stores without TLS, as ``host:port``."""
-    extra_ca: Path | None = None
+    extra_ca: _OptionalPath = None
     """PEM file with certificate authorities to trust for registries, in addition to the system's."""
-    proxy: str = field(default="", repr=False)
+    proxy: Annotated[str, AfterValidator(_proxy)] = Field(default="", repr=False)
     """HTTP proxy for registries and S3 stores, ``http://HOST:PORT``. The URL may contain a user and password."""
-    no_proxy: tuple[str, ...] = ()
+    no_proxy: _Items = ()
     """Registries and S3 stores to reach without the proxy: hosts, domains (including subdomains) and networks (``10.0.0.0/8``)."""
-    mirror: Mirror = field(default_factory=Mirror)
+    mirror: Annotated[InstanceOf[Mirror], _from_text(_mirror)] = Field(default_factory=Mirror)
     """Replacements for the sources of built-in images: ``URL``, ``HOST=URL``, or the name of an archive in `archives`."""
     argocd_namespace: str = ""
     """Namespace of Argo CD. Ready SealClusters with the label ``sealcluster.io/argocd=true`` are registered there. Default: none."""
-    ui_tls: Path | None = None
+    ui_tls: _OptionalPath = None
     """Directory with ``tls.crt`` and ``tls.key``. With it, the live page is served. Viewers send tokens, so there is no page without TLS."""
-    ui_port: int = 8443
+    ui_port: _Port = 8443
     """Port of the live page. 0 selects a free port."""
     exit_seconds: float = 20.0
     """Maximum time for a shutdown, in seconds. Must be less than the pod's terminationGracePeriodSeconds."""
-    lease: tuple[str, str] | None = None
-    """Lease in the management cluster, as ``NAMESPACE/NAME``. Of all operators with the same Lease, one is active. Default: no leader election."""
-    instance: str = field(default_factory=socket.gethostname)
+    lease: Annotated[tuple[str, str] | None, _from_text(_lease)] = None
+    """Lease in the management cluster, as ``NAMESPACE/NAME``. Operators with the same Lease share the clusters. Default: this one manages all."""
+    instance: str = Field(default_factory=socket.gethostname)
     """Name of this process in state records and events. Default: the host name, which is the pod's name."""
 
     @classmethod
-    def from_environment(cls, environment: Mapping[str, str] = os.environ) -> Settings:
+    def from_environment(cls) -> Settings:
         """Read the settings. Raises TerminalError for an invalid value, and for an unknown variable: a typing error must not go unnoticed."""
-        known = {PREFIX + item.name.upper(): item.name for item in dataclasses.fields(cls)}
-        values: dict[str, Any] = {}
-        for variable in sorted(v for v in environment if v.startswith(PREFIX)):
-            if variable not in known and _SERVICE_LINK.fullmatch(variable):
-                continue
-            if variable not in known:
+        known = {PREFIX + name.upper() for name in cls.model_fields}
+        for variable in sorted(os.environ.keys() - known):
+            if variable.startswith(PREFIX) and not _SERVICE_LINK.fullmatch(variable):
                 raise _wrong(variable, "unknown setting. Known settings: " + ", ".join(sorted(known)))
-            try:
-                values[known[variable]] = _PARSERS.get(known[variable], str)(environment[variable])
-            except ValueError as error:
-                raise _wrong(variable, str(error)) from error
-        return cls(**values)
+        try:
+            return cls()
+        except ValidationError as error:
+            first = error.errors()[0]
+            raise _wrong(PREFIX + str(first["loc"][0]).upper(), first["msg"].removeprefix("Value error, ")) from error
 
 
 def _wrong(variable: str, cause: str) -> TerminalError:
-    return TerminalError(f"reading the setting {variable}: {cause}", reason="InvalidSpec", remedy="correct the environment of the operator")
+    return TerminalError(
+        f"reading the setting {variable}: {cause}", reason=Reason.INVALID_SPEC, remedy="correct the environment of the operator"
+    )

@@ -16,12 +16,17 @@ from sealcluster.core.ports import PKI, Records
 from sealcluster.core.state import StateRecord
 
 FORMAT = 1
-MANIFEST, CLUSTER, STATE, KUBECONFIG, SNAPSHOT = "backup.json", "sealcluster.json", "state.json", "kubeconfig", "etcd.db"
+MANIFEST = "backup.json"
+CLUSTER = "sealcluster.json"
+STATE = "state.json"
+KUBECONFIG = "kubeconfig"
+SNAPSHOT = "etcd.db"
 SIGNATURE = "signature.json"
 PKI_FOLDER = "pki/"
 AUTHORITIES = ("ca", "etcd", "proxy")
 PAIRS = (*AUTHORITIES, "sa")
-PASSWORD, ENCRYPTION = "registry-password", "encryption.yaml"
+PASSWORD = "registry-password"
+ENCRYPTION = "encryption.yaml"
 PKI_FILES = (*(f"{pair}.{kind}" for pair in PAIRS for kind in ("crt", "key")), PASSWORD)
 """Files that every cluster has. Clusters of early releases have no `encryption.yaml`."""
 

@@ -7,6 +7,7 @@
     │   ├── JobFailed       a job on a host ended with a non-zero exit code
     │   └── StateConflict   the state record was changed by another process: load it again and plan again
     ├── TerminalError       fails again with the same inputs: bad credentials, unsupported image, host of another cluster
+    │   └── HostKeyMismatch a host showed another key than the known one
     └── Fenced              a newer operator took over: stop, and change nothing
 
 Any other exception is a bug. It is reported as ``InternalError``, with its traceback in the log.
@@ -14,21 +15,22 @@ Any other exception is a bug. It is reported as ``InternalError``, with its trac
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
+
 
 class SealError(Exception):
     """A failure with everything a person needs: what failed, where, why (`reason`) and what to do (`remedy`).
 
-    `reason` is the string value of a member of `sealcluster.api.conditions.Reason`. `output` holds the last lines of the failed step, already
-    redacted. `unit_log` holds the last lines of the related systemd `unit`.
+    `output` holds the last lines of the failed step, already redacted. `unit_log` holds the last lines of the related systemd `unit`.
     """
 
-    default_reason = "InternalError"
+    default_reason = Reason.INTERNAL_ERROR
 
     def __init__(
         self,
         message: str,
         *,
-        reason: str | None = None,
+        reason: Reason | None = None,
         host: str | None = None,
         step: str | None = None,
         exit_code: int | None = None,
@@ -52,7 +54,7 @@ class SealError(Exception):
 class TransientError(SealError):
     """Retried with backoff."""
 
-    default_reason = "ProgressingWithRetry"
+    default_reason = Reason.PROGRESSING_WITH_RETRY
 
 
 class JobFailed(TransientError):
@@ -65,14 +67,22 @@ class JobFailed(TransientError):
 class StateConflict(TransientError):
     """Another process changed the state record: the compare-and-swap failed."""
 
-    default_reason = "StateConflict"
+    default_reason = Reason.STATE_CONFLICT
 
 
 class TerminalError(SealError):
     """A person must change something. A retry alone does not help."""
 
 
+class HostKeyMismatch(TerminalError):
+    """A host showed the key with the fingerprint `presented`, and another one is known."""
+
+    def __init__(self, message: str, presented: str, *, host: str, remedy: str = "") -> None:
+        super().__init__(message, reason=Reason.HOST_KEY_MISMATCH, host=host, remedy=remedy)
+        self.presented = presented
+
+
 class Fenced(SealError):
     """A newer fencing number exists: this operator no longer manages the cluster."""
 
-    default_reason = "Fenced"
+    default_reason = Reason.FENCED

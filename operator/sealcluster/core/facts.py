@@ -71,7 +71,7 @@ class StaticPod:
 
 
 @dataclass(frozen=True, slots=True)
-class EtcdMember:
+class ObservedMember:
     """One member from ``etcdctl member list``."""
 
     id: str
@@ -88,7 +88,7 @@ class EtcdFacts:
     cluster_id: str
     member_id: str
     healthy: bool
-    members: tuple[EtcdMember, ...] = ()
+    members: tuple[ObservedMember, ...] = ()
     version: tuple[int, ...] = ()
     """Of the program that runs; empty: unknown."""
 

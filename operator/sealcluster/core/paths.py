@@ -10,6 +10,11 @@ ADDRESS_UNIT = "sealcluster-address"
 ADDRESS_FILES = ("/var/lib/sealcluster/address.sh", f"/etc/systemd/system/{ADDRESS_UNIT}.service")
 """Its script and its unit file."""
 
+MANIFESTS = "/etc/kubernetes/manifests"
+API_SERVER_MANIFEST = "kube-apiserver.yaml"
+ETCD_MANIFEST = "etcd.yaml"
+"""The directory of static pods, and two of its files."""
+
 
 def cluster_dir(cluster: str) -> str:
     """Directory of one cluster below sealos' data root."""

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from sealcluster.api.conditions import Reason
+
 
 class Stops(Enum):
     """What an action interrupts. `rules.disruption` decides by this when it may start."""
@@ -110,7 +112,7 @@ CONNECT = "connect"
 class Problem:
     """Something that prevents a phase from finishing, with everything a person needs to know."""
 
-    reason: str
+    reason: Reason
     message: str
     host: str = ""
     phase: str = ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
-from sealcluster.core.facts import EtcdMember
+from sealcluster.core.facts import ObservedMember
 from sealcluster.core.view import ClusterView
 
 
@@ -13,13 +13,13 @@ from sealcluster.core.view import ClusterView
 class EtcdState:
     """State of etcd, from the answers of all reachable control-plane hosts."""
 
-    voters: tuple[EtcdMember, ...] = ()
-    learners: tuple[EtcdMember, ...] = ()
+    voters: tuple[ObservedMember, ...] = ()
+    learners: tuple[ObservedMember, ...] = ()
     healthy: frozenset[str] = frozenset()
     """Names of the members that answered and are healthy."""
 
     @property
-    def members(self) -> tuple[EtcdMember, ...]:
+    def members(self) -> tuple[ObservedMember, ...]:
         """Voters and learners."""
         return self.voters + self.learners
 
@@ -38,7 +38,7 @@ class EtcdState:
         """True if any one of the voters may stop."""
         return len(self.voters) > self.quorum
 
-    def member(self, name: str, address: str = "") -> EtcdMember | None:
+    def member(self, name: str, address: str = "") -> ObservedMember | None:
         """The member on this host. A member that never started has no name yet, so its address identifies it."""
         for member in self.members:
             if member.name == name or (not member.name and address and any(_address(u) == address for u in member.peer_urls)):

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import statistics
 
-from sealcluster.core.view import MAX_SKEW, ClusterView
+from sealcluster.core.observed_cluster import MAX_SKEW
+from sealcluster.core.view import ClusterView
 
 SHARE = 2 / 3
 """Part of a certificate's life after which it is renewed. The rest is time to repair whatever prevents the renewal."""

@@ -2,38 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from sealcluster import api
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import Revision, image_set, version_numbers
-
-if TYPE_CHECKING:  # a view has its updates
-    from sealcluster.core.view import ClusterView, HostView
-
-ROOTFS, FILES, INIT_SCRIPT, UPDATE, SETTINGS = "rootfs-parts", "rootfs", "init", "update", "settings"
-"""Journal steps that tell which images a host runs: its root file system, the files that are rendered for it, then the images' init script.
-`update` is the permission to replace them on a joined host. `settings` tells which kubeadm documents were applied to it since it joined."""
-
-KUBEADM_UPGRADE, RETURNED = "kubeadm-upgrade", "etcd-restore-return"
-"""Journal steps of a control plane that was upgraded, and of one that a restore of etcd took back to the version before."""
-
-ETCD_PATCH = "etcd-patch"
-"""Journal step of a member of etcd that took a later patch before an upgrade."""
-
-API_SERVER_MANIFEST, ETCD_MANIFEST = "kube-apiserver.yaml", "etcd.yaml"
-"""File names of static pods."""
+from sealcluster.core.journal_steps import (
+    INIT_SCRIPT,
+    RETURN_JOB,
+    ROOTFS_FILES_JOB,
+    ROOTFS_PARTS_JOB,
+    SETTINGS_JOB,
+    UPDATE_JOB,
+    UPGRADE_JOB,
+)
+from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 
 
 @dataclass(frozen=True)
 class Updates:
     """What differs in one view of a cluster."""
 
-    view: ClusterView
+    view: ObservedCluster
+    rootfs_digest: Callable[[HostView], str]
+    """Returns a host's entry of `rootfs_digests`. It takes rendered files, which this layer cannot make."""
 
     @cached_property
     def revisions(self) -> Mapping[str, Revision]:
@@ -73,9 +70,9 @@ class Updates:
         for host in self.view.hosts.values() if self.view.initialized else ():
             if host.facts is None or not self.view.joined(host):
                 continue
-            entry = host.facts.journal.get(SETTINGS)
+            entry = host.facts.journal.get(SETTINGS_JOB)
             # A restore has replaced the static pods, and with them the settings.
-            lost = RETURNED in host.facts.journal and not host.facts.after(SETTINGS, RETURNED)
+            lost = RETURN_JOB in host.facts.journal and not host.facts.after(SETTINGS_JOB, RETURN_JOB)
             lost |= host.foreign and entry is None and bool(self.view.images)  # it has another tool's defaults
             if lost or (joined_with if entry is None else entry.digest if entry.state == "done" else "") != self.settings:
                 found.add(host.name)
@@ -115,12 +112,12 @@ class Updates:
         for host in self.view.hosts.values() if self.view.initialized else ():
             if host.facts is None or not self.revision(host).images or not self.view.joined(host):
                 continue
-            wanted, entry = self.rootfs_digests[host.name], host.facts.journal.get(FILES)
+            wanted, entry = self.rootfs_digests[host.name], host.facts.journal.get(ROOTFS_FILES_JOB)
             # Files that are not on record are written again without an update.
             other_files = bool(wanted) and entry is not None and entry.state == "done" and entry.digest != wanted
             # The permission may be older: the spec went back before the update changed anything, and the host took pods again.
-            begun = host.entry is not None and host.entry.drained_for_update and host.facts.done(UPDATE, self.update_digest(host))
-            if host.name in self.other_images or other_files or (begun and not host.facts.after(INIT_SCRIPT, UPDATE)):
+            begun = host.entry is not None and host.entry.drained_for_update and host.facts.done(UPDATE_JOB, self.update_digest(host))
+            if host.name in self.other_images or other_files or (begun and not host.facts.after(INIT_SCRIPT, UPDATE_JOB)):
                 found[host.name] = begun
         return found
 
@@ -130,8 +127,8 @@ class Updates:
 
     @cached_property
     def rootfs_digests(self) -> Mapping[str, str]:
-        """By host: the digest with which its journal has `FILES` once its root file system is the spec's; empty while that is unknown."""
-        return {name: self.view.rootfs_digest(self.view, host) if host.facts is not None else "" for name, host in self.view.hosts.items()}
+        """By host: the digest with which its journal has `ROOTFS_FILES_JOB` once its root file system is the spec's; empty while that is unknown."""
+        return {name: self.rootfs_digest(host) if host.facts is not None else "" for name, host in self.view.hosts.items()}
 
     @cached_property
     def ahead(self) -> frozenset[str]:
@@ -143,7 +140,7 @@ class Updates:
         wanted, running = version_numbers(self.view.version), version_numbers(self.view.version_of(host))
         if running == wanted:  # an upgrade that was interrupted may have replaced etcd alone: kubeadm begins with it
             changed = {name for name, pod in facts.static_pods.items() if pod.actual not in (None, pod.written)}
-            interrupted = KUBEADM_UPGRADE in facts.journal and not facts.done(KUBEADM_UPGRADE)
+            interrupted = UPGRADE_JOB in facts.journal and not facts.done(UPGRADE_JOB)
             return interrupted and ETCD_MANIFEST in changed and API_SERVER_MANIFEST not in changed
         # Somebody may have installed another patch by hand. It matters only if we replace it, or if we installed it.
         parts = 3 if host.name in self.outdated or self.view.version in facts.previous_versions else 2
@@ -152,4 +149,8 @@ class Updates:
 
 def _runs(facts: HostFacts, revision: Revision) -> bool:
     """True if the images' init script ran after their files were installed."""
-    return facts.done(ROOTFS, revision.parts) and facts.done(INIT_SCRIPT, revision.init) and facts.after(INIT_SCRIPT, ROOTFS)
+    return (
+        facts.done(ROOTFS_PARTS_JOB, revision.parts)
+        and facts.done(INIT_SCRIPT, revision.init)
+        and facts.after(INIT_SCRIPT, ROOTFS_PARTS_JOB)
+    )

@@ -5,12 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.api import Backup
+from sealcluster.api.conditions import Reason
 from sealcluster.api.etcd import AddressingStyle
 from sealcluster.core.errors import SealError, TransientError
+from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Backups, BackupTarget
 from sealcluster.core.user_text import plain
-from sealcluster.core.view import BackupView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.connections import SecretCache
 from sealcluster.engine.ports import Desired
@@ -40,7 +41,7 @@ class BackupStore:
         """The cluster's own folder. Raises TerminalError SecretMissing."""
         backup = desired.spec.etcd.backup
         if backup is None:
-            raise TransientError("connecting to the S3 store: spec.etcd.backup was removed meanwhile", reason="BackupFailed")
+            raise TransientError("connecting to the S3 store: spec.etcd.backup was removed meanwhile", reason=Reason.BACKUP_FAILED)
         secret, ca = str(backup.credentials_secret_ref.name), backup.ca_secret_ref
         return BackupTarget(
             endpoint=str(backup.endpoint).rstrip("/"),
@@ -62,5 +63,5 @@ class BackupStore:
             self.found = BackupView(target.url, await self._backups.list(target))
         except SealError as error:
             before = self.found or BackupView()
-            problem = Problem("BackupFailed", error.message, remedy=error.remedy, terminal=False, housekeeping=True)
+            problem = Problem(Reason.BACKUP_FAILED, error.message, remedy=error.remedy, terminal=False, housekeeping=True)
             self.found = replace(before, problem=problem)

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
-from sealcluster.api import BecomeMethod, Host, Reason, SealClusterSpec, SSHSettings
+from sealcluster.api import BecomeMethod, Host, SealClusterSpec, SSHSettings
 from sealcluster.api import HostKeyPolicy as Policy
 from sealcluster.api.ssh import effective_ssh
-from sealcluster.core.errors import SealError, TransientError
+from sealcluster.core.errors import HostKeyMismatch, SealError, TransientError
 from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy, HostTarget, Management
 from sealcluster.core.state import FirstKey, InventoryEntry, StateRecord
 from sealcluster.engine.async_utils import monotonic
@@ -157,8 +157,10 @@ def ssh_secrets(spec: SealClusterSpec, state: StateRecord) -> frozenset[str]:
 
 def remedy_for_swap(error: SealError, state: StateRecord, host: Host | None) -> str:
     """What to do if another host of the cluster has answered in the place of this one; empty otherwise."""
-    for other in state.inventory.values() if host is not None and error.reason == Reason.HOST_KEY_MISMATCH else ():
-        if host is not None and other.name != host.name and other.host_key and f"presented {fingerprint(other.host_key)}" in error.message:
+    if host is None or not isinstance(error, HostKeyMismatch):
+        return ""
+    for other in state.inventory.values():
+        if other.name != host.name and other.host_key and fingerprint(other.host_key) == error.presented:
             return f"that is the key of {other.name}: set its address to {host.address}, and give {host.name} its own"
     return ""
 

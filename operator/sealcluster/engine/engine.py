@@ -23,7 +23,7 @@ from sealcluster.engine.budgets import Budgets, Limits
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
-from sealcluster.engine.observations import still_observed
+from sealcluster.engine.knowledge import still_observed
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner
 from sealcluster.engine.polling import POLL, Pace, Polling
@@ -38,9 +38,10 @@ from sealcluster.phases.pull_images import pull_action
 from sealcluster.rules.what_ran import spec_that_ran
 from sealcluster.status.report import Report, all_problems, make_report
 
-FAST_PASS, LONGEST_PAUSE = 0.1, 2.0
-"""Seconds. A pass that took longer than the first (thousands of hosts) is followed by a pause of the same length, at most the second. Actions
-that end in the pause share the next pass."""
+FAST_PASS = 0.1
+"""Seconds. A longer pass (thousands of hosts) is followed by a pause of the same length. Actions that end meanwhile share the next pass."""
+LONGEST_PAUSE = 2.0
+"""Seconds that this pause lasts at most."""
 
 SAME_PLANS = 5.0
 """Seconds for which a pass holds while its actions run and no observation differs. Some decisions depend on time alone."""

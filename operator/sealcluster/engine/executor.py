@@ -57,7 +57,7 @@ class Executor:
         return await self._state_store.update(change)
 
     # --- hosts -------------------------------------------------------------------------------------------------
-    async def run(self, host: str, job: Job, *, reason: str) -> JobResult:
+    async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
         """Start the next attempt of a job, or attach to the one that runs."""
         state = self._state_store.state
         if self._plan is not None and self._plan.hold is not None:
@@ -78,7 +78,7 @@ class Executor:
             # We have raised our own number meanwhile, as a change of keys does. The next attempt tells who is right.
             raise StateConflict(error.message) from error
 
-    async def _run(self, host: str, job: Job, fence: Fence, reason: str) -> JobResult:
+    async def _run(self, host: str, job: Job, fence: Fence, reason: Reason) -> JobResult:
         facts = self._observer.facts.get(host)
         running = facts.jobs.get(job.step) if facts else None
         port = self._observer.port(host)
@@ -112,7 +112,7 @@ class Executor:
         if now is None or now.fence < state.fence:
             now = await self.hold(host)
         if now is None:
-            raise TransientError(f"observing {host} before the first change: it does not answer", reason="HostUnreachable", host=host)
+            raise TransientError(f"observing {host} before the first change: it does not answer", reason=Reason.HOST_UNREACHABLE, host=host)
         if _journal_and_jobs(now) != _journal_and_jobs(seen):
             raise StateConflict(f"taking {host} over: an earlier operator has changed it meanwhile; it is observed again")
         self._held.add(host)
@@ -231,10 +231,10 @@ def decisive_line(log: str) -> str:
     return "; ".join(fatal) or (lines[-1] if lines else "")
 
 
-def _failed(host: str, job: Job, result: JobResult, reason: str) -> JobFailed:
+def _failed(host: str, job: Job, result: JobResult, reason: Reason) -> JobFailed:
     if result.disk_full:
         return JobFailed(
-            f"running {job.step} on {host}: the disk is full", reason="DiskFull", host=host, step=job.step,
+            f"running {job.step} on {host}: the disk is full", reason=Reason.DISK_FULL, host=host, step=job.step,
             exit_code=result.rc, output=result.log, unit=result.unit, unit_log=result.unit_log,
             remedy="free disk space on the host; the step is retried by itself",
         )  # fmt: skip

@@ -100,7 +100,7 @@ class ImageResolver:
                 return ()
             raise TerminalError(
                 f"{rootfs.ref} is Kubernetes {rootfs.version}, but the cluster runs {state.version}, and its control plane cannot go back: {why_not}",
-                reason="UpgradeNotSupported",
+                reason=Reason.UPGRADE_NOT_SUPPORTED,
                 remedy=f"set the reference in spec.images to an image of {state.version} or newer",
             )
         record, needed = state.images.get(rootfs.name), minors_between(state.version, (), rootfs.version)
@@ -128,7 +128,7 @@ class ImageResolver:
             raise TerminalError(
                 f"the way from Kubernetes {running} to {rootfs.version} leads through {', '.join(wanted)}, and there is no image of "
                 f"{', '.join(missing)} in the {'source' if is_built_in(rootfs.ref) else 'repository'} of {rootfs.ref}",
-                reason="UpgradeNotSupported",
+                reason=Reason.UPGRADE_NOT_SUPPORTED,
                 remedy=f"{how}, list them in intermediateRefs of the image in spec.images, or set its "
                 f"reference to an image of {wanted[0]} first",
             )
@@ -141,7 +141,7 @@ def _checked(info: ImageInfo, number: str = "") -> ImageInfo:
         return info
     raise TerminalError(
         f"{info.ref} is no root file system image of Kubernetes{f' {number}' if number else ''}, but the upgrade needs one",
-        reason="UpgradeNotSupported",
+        reason=Reason.UPGRADE_NOT_SUPPORTED,
         remedy="correct the image's tag, or intermediateRefs in spec.images",
     )
 

@@ -1,20 +1,15 @@
-"""The last observation of each host, and the view that is made of all observations."""
+"""The last observation of each host."""
 
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 
 from sealcluster.core.facts import HostFacts, NodeFacts
-from sealcluster.core.plan import Action, Problem
-from sealcluster.core.view import INITIALIZED, JOINED, ClusterView, HostView
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.plan import Problem
 from sealcluster.engine.async_utils import monotonic
-from sealcluster.rules.distribute_rootfs import known_rootfs_digest
-
-if TYPE_CHECKING:
-    from sealcluster.engine.observer import Observer
 
 
 @dataclass
@@ -98,9 +93,9 @@ class Observation:
     def _member_since(self) -> object:
         """Identity of the host's latest boot and join; None if it is not part of the cluster or cannot be observed."""
         facts = self.facts
-        if facts is None or not (facts.done(JOINED) or facts.done(INITIALIZED)):
+        if facts is None or not (facts.done(JOIN_JOB) or facts.done(INIT_JOB)):
             return None
-        return facts.boot_id, facts.journal.get(JOINED), facts.journal.get(INITIALIZED)
+        return facts.boot_id, facts.journal.get(JOIN_JOB), facts.journal.get(INIT_JOB)
 
 
 def _inside(address: str, subnet: str) -> bool:
@@ -127,98 +122,3 @@ class ObservedFacts(Mapping[str, HostFacts]):
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
-
-
-def make_view(observer: Observer, names: Iterable[str], running: Mapping[str, Action]) -> ClusterView:
-    """An immutable view with these hosts. `running`: the running actions by queue."""
-    now = monotonic()
-    return ClusterView(
-        name=observer.desired.name,
-        namespace=observer.desired.namespace,
-        generation=observer.desired.generation,
-        spec=observer.desired.spec,
-        state=observer.state,
-        hosts={name: _host_view(observer, name, now) for name in names},
-        images=dict(observer.images),
-        intermediate=dict(observer.intermediate),
-        destinations=dict(observer.destinations),
-        cluster=observer.cluster,
-        pki=observer.pki,
-        registry_password=observer.pki.registry_password if observer.pki else "",
-        running=dict(running),
-        failures=dict(observer.failures),
-        now=observer.ports.clock.now(),
-        monotonic=now,
-        observed_for=now - observer.began,
-        deleting=observer.desired.deleting,
-        drained=frozenset(observer.drained),
-        differences=dict(observer.differences),
-        ca_hash=observer.ports.certs.ca_hash(observer.pki) if observer.pki else "",
-        config_texts=dict(observer.config_texts),
-        rootfs_digest=known_rootfs_digest,
-        kubeconfig=observer.kubeconfig,
-        kubeconfig_renewal=observer.kubeconfig_renewal,
-        refused=observer.desired.refused,
-        problems=observer.problems,
-        hold=observer.hold,
-        backups=observer.backup_store.found,
-        annotations=dict(observer.desired.annotations),
-        keeps_annotations=observer.desired.keeps_annotations,
-        labels=dict(observer.desired.labels),
-    )
-
-
-def still_observed(observer: Observer, view: ClusterView) -> bool:
-    """True if records, hosts and the cluster's API are as in this view, and nothing waits for another attempt."""
-    known = observer.state, observer.cluster, observer.pki, observer.problems, observer.images
-    if observer.failures or known != (view.state, view.cluster, view.pki, view.problems, view.images):
-        return False
-    return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in observer.observations.items())
-
-
-def _same_host(seen: Observation, host: HostView) -> bool:
-    if seen.facts is None or host.facts is None or seen.facts is host.facts:
-        return (seen.facts, seen.error, seen.failures) == (host.facts, host.error, host.failures)
-    return replace(seen.facts, skew=host.facts.skew) == host.facts  # every measurement of the skew differs a little
-
-
-def _host_view(observer: Observer, name: str, now: float) -> HostView:
-    observation = observer.observations.get(name) or Observation()
-    return HostView(
-        name=name,
-        spec=observer.host_spec(name),
-        entry=observer.state.inventory.get(name),
-        facts=_valid_facts(observer, name, observation),
-        error=observation.error,
-        host_key=observation.host_key,
-        missing_certificates=observation.missing_certificates,
-        soonest_expiry=observation.expiry,
-        kubelet_expiry=observation.kubelet_expiry,
-        kubelet_of_former_authority=observation.kubelet_of_former_authority,
-        clock=None if observation.clock is None else observation.clock + now - observation.observed_at,
-        renewals=observation.renewals,
-        failures=observation.failures,
-        unreachable_for=now - observation.unreachable_since if observation.error is not None else 0.0,
-        unchanged_for={manifest: last - first for manifest, (_, first, last) in observation.manifests.items()},
-        etcd_down_for=observation.etcd_down[1] - observation.etcd_down[0] if observation.etcd_down else 0.0,
-        node_missing=observation.node_missing,
-        node_missing_for=now - observation.node_missing_since if observation.node_missing else 0.0,
-        node_replaced=observation.node_replaced,
-    )
-
-
-def _valid_facts(observer: Observer, name: str, observation: Observation) -> HostFacts | None:
-    """Ignores facts from an address that the host no longer has, and the journal of a host that belongs to another cluster."""
-    facts = observation.facts
-    if facts is None or observation.facts_from != _address(observer, name):
-        return None
-    if facts.owner is not None and facts.owner.cluster_id != observer.state.cluster_id:
-        return replace(facts, journal={}, jobs={}, etcd=None, certificates={}, parts=frozenset())
-    return facts
-
-
-def _address(observer: Observer, name: str) -> tuple[str, int]:
-    spec, entry = observer.host_spec(name), observer.state.inventory.get(name)
-    if spec is not None:
-        return str(spec.address), int(spec.port or observer.desired.spec.ssh.port)
-    return (entry.address, entry.port) if entry is not None else ("", 0)

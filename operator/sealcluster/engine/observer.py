@@ -1,121 +1,60 @@
-"""Observes hosts, records and the new cluster's API, and remembers the last result. All of it can be lost at any time: it is observed again."""
+"""Observes hosts, records and the new cluster's API."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from sealcluster.api import DeletionPolicy, Host
+from sealcluster.api import DeletionPolicy
 from sealcluster.core.errors import SealError, TerminalError, TransientError
-from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
 from sealcluster.core.generation import Generation
-from sealcluster.core.images import ImageInfo
-from sealcluster.core.paths import ADDRESS_UNIT
-from sealcluster.core.plan import CONNECT, Action, Failure, Hold, Problem
-from sealcluster.core.ports import PKI, Endpoint, Fence, HostPort, HostTarget, Workload
-from sealcluster.core.quorum import foreign_members
-from sealcluster.core.state import StateRecord
-from sealcluster.core.view import BOOT_TIME, ClusterView
+from sealcluster.core.host_view import BOOT_TIME
+from sealcluster.core.plan import CONNECT, Problem
+from sealcluster.core.ports import Fence, HostPort, HostTarget
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
-from sealcluster.engine.backup_store import BackupStore
-from sealcluster.engine.budgets import Budgets
-from sealcluster.engine.connections import FirstHostKeys, SecretCache, remedy_for_swap, ssh_secrets, target
+from sealcluster.engine.cluster_probes import ClusterProbes
+from sealcluster.engine.connections import FirstHostKeys, remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
-from sealcluster.engine.observations import Observation, ObservedFacts, make_view
-from sealcluster.engine.observed_certificates import judge_certificates
-from sealcluster.engine.ports import Desired, Ports
-from sealcluster.engine.state_store import StateStore
+from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.observations import Observation
+from sealcluster.engine.observed_certificates import check_host_certificates
 
 log = logging.getLogger("sealcluster.engine")
 
-NODES_SETTLE = 60.0
-"""Seconds after the last change of the ready nodes during which their kubelets may still ask for certificates."""
-FORECAST, FORECASTS = 120.0, 10
-"""Seconds between looks for what would block planned drains, and the number of hosts that are looked at."""
 BOOT_POLL = 5.0
 """Longest pause in seconds between two attempts to reach a host that probably reboots for its update."""
-RENEWALS = 300.0
-"""Seconds between looks for renewals. A kubelet waits 15 minutes for an answer before it asks again."""
 
 
 @dataclass
-class Observer:
-    """Everything known of one cluster."""
+class Observer(Knowledge):
+    """Keeps the knowledge of one cluster current."""
 
-    desired: Desired
-    ports: Ports
-    budgets: Budgets
-    state_store: StateStore
-    observations: dict[str, Observation] = field(default_factory=dict)
-    cluster: ClusterFacts = field(default_factory=ClusterFacts)
-    images: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
-    intermediate: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
-    destinations: dict[str, ImageInfo] = field(default_factory=dict)
-    image_refs: tuple[tuple[str, str], ...] = ()
-    failures: dict[str, Failure] = field(default_factory=dict)
-    pki: PKI | None = None
-    kubeconfig: str | None = None
-    kubeconfig_renewal: float | None = None
-    config_texts: dict[tuple[str, str, str], str] = field(default_factory=dict)
-    problems: tuple[Problem, ...] = ()
-    hold: Hold | None = None
-    drained: set[str] = field(default_factory=set)
-    differences: dict[str, tuple[str, ...]] = field(default_factory=dict)
-    to_drain: tuple[str, ...] = ()
-    """Hosts that the last plan wants to drain."""
     stale: set[str] = field(default_factory=set)
     """Hosts to observe again at the end of this pass, because their last observation is out of date."""
     connections: dict[str, HostPort] = field(default_factory=dict)
-    began: float = field(default_factory=monotonic)
-    """Monotonic time at which this operator began to observe the cluster."""
-    secrets: SecretCache = field(init=False)
     first_keys: FirstHostKeys = field(init=False)
-    backup_store: BackupStore = field(init=False)
+    _probes: ClusterProbes = field(init=False)
     _observe_nodes: Coalesced = field(init=False)
-    _hosts: tuple[int, dict[str, Host]] = (0, {})
-    """The spec's hosts by name, and the identity of the spec that they are of."""
     _started: int = 0
     _finished: int = 0
-    _ready_nodes: frozenset[str] = frozenset()
-    _nodes_changed_at: float = float("-inf")
-    _requests_at: float = float("-inf")
-    _blockers_at: float = float("-inf")
 
     def __post_init__(self) -> None:
+        super().__post_init__()
+        self._probes = ClusterProbes(self)
         self.first_keys = FirstHostKeys(lambda: self.state)
-        self.secrets = SecretCache(self.ports.management)
-        self.backup_store = BackupStore(self.ports.backups, self.secrets)
         self._observe_nodes = Coalesced(self._observe_cluster)
-
-    def host_spec(self, name: str) -> Host | None:
-        """The host in the spec, without a walk over 2,000 of them each time."""
-        spec = self.desired.spec
-        if self._hosts[0] != id(spec):
-            self._hosts = (id(spec), {str(h.name): h for h in spec.hosts})
-        return self._hosts[1].get(name)
 
     def reset_backoff(self) -> None:
         """Retry everything that failed now, because something was changed or a person asked for it."""
         self.secrets.forget()
         self.failures.clear()
-        self._blockers_at = float("-inf")
+        self._probes.forget_blockers()
         for observation in self.observations.values():
             observation.retry_at = 0.0
             observation.failures = 0
-
-    # --- what the executor needs -------------------------------------------------------------------------------
-    @property
-    def state(self) -> StateRecord:
-        """The state record under our fencing number."""
-        return self.state_store.state
-
-    @property
-    def facts(self) -> Mapping[str, HostFacts]:
-        """The last facts of each reachable host."""
-        return ObservedFacts(self.observations)
 
     @property
     def fence(self) -> Fence:
@@ -129,24 +68,7 @@ class Observer:
         """The connection to a host that was observed."""
         return self.connections[host]
 
-    def workload(self) -> Workload:
-        """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address."""
-        port = int(self.desired.spec.endpoint.port)
-        view = self._control_plane_view()
-        foreign = foreign_members(view)
-        hosts = [h for h in view.joined_control_plane if h.name not in foreign]
-        endpoints = [Endpoint(h.name, h.api_address, port) for h in hosts]
-        address = self.desired.spec.endpoint.address
-        if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):
-            endpoints.append(Endpoint("", str(address), port))
-        assert self.pki is not None
-        return self.ports.workloads.open(f"{self.desired.namespace}/{self.desired.name}", endpoints, view.server_name, self.pki)
-
     # --- observing ---------------------------------------------------------------------------------------------
-    def names(self) -> tuple[str, ...]:
-        """Every host of the spec and of the inventory."""
-        return tuple(dict.fromkeys([*(str(h.name) for h in self.desired.spec.hosts), *self.state.inventory]))
-
     async def observe_all(self, skip: frozenset[str] = frozenset()) -> None:
         """Observe records, all hosts and the cluster's API."""
         await self.load_records()
@@ -261,7 +183,7 @@ class Observer:
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
         observation.error, observation.failures, observation.retry_at = None, 0, 0.0
         observation.track_pods(now)
-        judge_certificates(self, name, observation)
+        check_host_certificates(self, name, observation)
         ours = observation.facts.owner is not None and observation.facts.owner.cluster_id == self.state.cluster_id
         if ours and observation.facts.fence > self.state.fence:
             await self.state_store.raise_fence(observation.facts.fence)
@@ -283,50 +205,7 @@ class Observer:
     def check_certificates(self) -> None:
         """Compare the observed certificates of all hosts with the policy again."""
         for name, observation in self.observations.items():
-            judge_certificates(self, name, observation)
-
-    def _requests_due(self, facts: ClusterFacts) -> bool:
-        """Kubelets ask for a certificate when they first start, and again months later. So this is True often only while nodes change."""
-        now, ready = monotonic(), frozenset(name for name, node in facts.nodes.items() if node.ready)
-        if ready != self._ready_nodes:
-            self._ready_nodes, self._nodes_changed_at = ready, now
-        changing = len(ready) < len(facts.nodes) or now - self._nodes_changed_at < NODES_SETTLE
-        return changing or bool(self.cluster.serving_requests) or now - self._requests_at >= RENEWALS
-
-    async def _serving_requests(self) -> tuple[ServingRequest, ...]:
-        self._requests_at = monotonic()
-        try:
-            return await self.workload().serving_requests()
-        except SealError as error:  # the next observation tries again
-            log.warning("listing the certificate requests of kubelets: %s", error)
-            return self.cluster.serving_requests
-
-    def _joins_during_upgrade(self) -> bool:
-        view = self._control_plane_view()
-        return not all(map(view.joined, view.control_plane)) and bool(view.updates.outdated_control_plane)
-
-    async def _kubeadm_version(self) -> str:
-        try:
-            return await self.workload().kubeadm_version()
-        except SealError as error:  # the next observation tries again
-            log.warning("reading kubeadm's configuration: %s", error)
-            return ""
-
-    async def _drain_blockers(self) -> dict[str, tuple[str, ...]]:
-        """What would block the planned drains, anew every few minutes: it takes a request for each pod."""
-        names, known, rules = self.to_drain[:FORECASTS], self.cluster.drain_blockers, self.desired.spec.rollout.drain
-        if set(names) <= known.keys() and monotonic() - self._blockers_at < FORECAST:
-            return {name: known[name] for name in names}
-        self._blockers_at = monotonic()
-        found = {}
-        for name in names:
-            try:
-                blockers = await self.workload().drain_blockers(name, force=rules.force, empty_dir=rules.delete_empty_dir_data)
-            except SealError as error:  # the drain itself reports it
-                log.info("looking for what would block the drain of %s: %s", name, error)
-                blockers = ()
-            found[name] = blockers
-        return found
+            check_host_certificates(self, name, observation)
 
     async def observe_cluster(self) -> None:
         """Observe the new cluster's API as it is after this call."""
@@ -335,14 +214,7 @@ class Observer:
     async def _observe_cluster(self) -> None:
         self._started += 1
         number = self._started
-        exists = self.pki is not None and self._control_plane_view().joined_control_plane
-        facts = await self.workload().facts() if exists else ClusterFacts()
-        if facts.reachable and self.state.hardened and self._requests_due(facts):
-            facts = replace(facts, serving_requests=await self._serving_requests())
-        if facts.reachable and self._joins_during_upgrade():
-            facts = replace(facts, kubeadm_version=await self._kubeadm_version())
-        if facts.reachable and self.to_drain:
-            facts = replace(facts, drain_blockers=await self._drain_blockers())
+        facts = await self._probes.facts()
         if number > self._finished:  # one that began earlier may end later
             self._finished, self.cluster = number, facts
             for name, observation in self.observations.items():
@@ -351,14 +223,3 @@ class Observer:
     async def observe_backups(self) -> None:
         """Observe the S3 store."""
         await self.backup_store.observe(self.desired, self.state.cluster_id)
-
-    # --- the view ----------------------------------------------------------------------------------------------
-    def _control_plane_view(self) -> ClusterView:
-        """A view of the control-plane hosts alone: each of thousands of joins asks for it."""
-        names = {name for name, entry in self.state.inventory.items() if "control-plane" in entry.roles}
-        names |= {str(h.name) for h in self.desired.spec.hosts if h.is_control_plane}
-        return self.view({}, tuple(name for name in self.names() if name in names))
-
-    def view(self, running: Mapping[str, Action], names: tuple[str, ...] | None = None) -> ClusterView:
-        """Everything known now, immutable. `names`: only these hosts."""
-        return make_view(self, self.names() if names is None else names, running)

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
@@ -71,7 +72,7 @@ def all_plans(phases: Mapping[str, Phase], view: ClusterView, logged: AbstractSe
             if error.message not in logged | messages:
                 log.warning("%s", error.message, extra={"cluster": view.name, "phase": name})
         except Exception as error:
-            problem = Problem("InternalError", f"planning {name}: {type(error).__name__}: {error}", phase=name, cluster=True)
+            problem = Problem(Reason.INTERNAL_ERROR, f"planning {name}: {type(error).__name__}: {error}", phase=name, cluster=True)
             if problem.message not in logged | messages:
                 log.exception("internal error", extra={"cluster": view.name, "phase": name})
         plans[name] = PhasePlan(problems=() if problem.message in messages else (problem,), total=1)

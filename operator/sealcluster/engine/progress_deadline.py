@@ -60,7 +60,7 @@ def _explained(action: Action, problems: tuple[Problem, ...]) -> bool:
 def _problem(action: Action, phase: Phase) -> Problem:
     where = f" on {action.host}" if action.host else ""
     return Problem(
-        str(phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT),
+        phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT,
         f"{action.title}{where}: waiting for {action.waiting_for}, for more than {DEADLINE / 60:.0f} minutes",
         host=action.host,
         phase=action.phase,

@@ -72,6 +72,10 @@ class RecordsGuard:
         if newer and not self._store.read_only and (not state.from_backup or state.newer_generation != str(newer[0])):
             # These hosts may be out of reach later. And if another replica has taken over, this write tells us.
             return await self._update(lambda s: replace(s, from_backup=True, newer_generation=str(newer[0])))
+        return await self._compare(view, newer)
+
+    async def _compare(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
+        state = view.state
         found, unknown_keys = generations.differences(view, newer, self._parts(view)), self._keys.unknown(view)
         can_tell = self._keys.complete(view) and bool(generations.witnesses(view) or not view.initialized or view.deleting)
         may_write = can_tell and not self._store.read_only and not view.spec.paused

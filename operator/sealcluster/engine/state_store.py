@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.conditions import Reason
 from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
@@ -147,7 +148,7 @@ class StateStore:
     async def _reload(self) -> None:
         record, version = await self._management.load_state()
         if record is None:
-            raise TransientError("reading the state record: it is gone; restore the Secret from a backup", reason="StateConflict")
+            raise TransientError("reading the state record: it is gone; restore the Secret from a backup", reason=Reason.STATE_CONFLICT)
         if record.fence < self.state.fence:
             await self._replace_older(record, version)
             return

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from sealcluster.core.facts import EtcdFacts, EtcdMember
+from sealcluster.core.facts import EtcdFacts, ObservedMember
 from sealcluster.core.images import version_numbers
 
 
@@ -27,7 +27,7 @@ def _read(status: dict[str, Any], members: Any) -> EtcdFacts | None:
     if not header:
         return None
     found = tuple(
-        EtcdMember(
+        ObservedMember(
             id=format(int(member.get("ID", 0)), "x"),
             name=str(member.get("name", "")),
             learner=bool(member.get("isLearner", False)),

@@ -11,6 +11,7 @@ import re
 import time
 from dataclasses import dataclass, replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, ReleaseHost, Value, is_repeatable, secrets_of, unit_of
 from sealcluster.core.ports import Fence
@@ -112,7 +113,7 @@ class JobRunner:
             except TransientError as error:
                 now = time.monotonic()
                 started = deadline is not None or self._connection.commands > before
-                if error.reason != "HostUnreachable" or not started or (deadline is not None and now >= deadline):
+                if error.reason != Reason.HOST_UNREACHABLE or not started or (deadline is not None and now >= deadline):
                     raise
                 deadline = deadline or now + self._timeouts.reconnect
                 await asyncio.sleep(self._timeouts.pause)
@@ -137,7 +138,7 @@ class JobRunner:
             raise TransientError(
                 f"{doing} on host {attempt.host}: the script that follows the job ended unexpectedly (exit code {output.rc})",
                 # Stopping sshd kills this script too. The job keeps running, so reconnecting finds it.
-                reason="HostUnreachable" if output.rc < 0 else None,
+                reason=Reason.HOST_UNREACHABLE if output.rc < 0 else None,
                 host=attempt.host,
                 step=attempt.job.step,
                 exit_code=output.rc,
@@ -213,7 +214,7 @@ def storage_error(host: str, step: str, output: str, redact: Redactor) -> Transi
     full = "No space left" in output or "100%" in output or "Disk quota" in output
     return TransientError(
         f"running {step} on host {host}: {redact(output)}",
-        reason="DiskFull" if full else None,
+        reason=Reason.DISK_FULL if full else None,
         host=host,
         step=step,
         remedy="free disk space below /var/lib on the host" if full else "make /var/lib/sealcluster on the host writable",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.ssh.redact import decode_printable
 
@@ -28,7 +29,7 @@ def owned_by_another_cluster(doing: str, host: str, owner: str, step: str | None
     """The host belongs to another cluster; `owner` comes from its owner file."""
     return TerminalError(
         f"{doing} on host {host}: the host belongs to cluster {owner[:300]}",
-        reason="HostOfAnotherCluster",
+        reason=Reason.HOST_OF_ANOTHER_CLUSTER,
         host=host,
         step=step,
         remedy="remove the host from that cluster first; if that cluster no longer exists, delete /var/lib/sealcluster on the host",

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TransientError
 from sealcluster.core.ports import Database, Fence, Progress
 from sealcluster.host.host_records import is_digest
@@ -52,7 +53,7 @@ async def send(connection: Connection, layout: Layout, digest: str, source: Path
     if verb == "short" and words:
         raise TransientError(
             f"{doing} to host {host}: only {words[0]} of {size} bytes could be stored: {' '.join(words[1:])}",
-            reason="DiskFull",
+            reason=Reason.DISK_FULL,
             host=host,
             remedy="free disk space below /var/lib on the host",
         )
@@ -142,7 +143,7 @@ async def _answer(connection: Connection, channel: Channel, doing: str) -> str:
     connection.require_started(channel, doing)
     stderr = connection.stderr_of(channel)[-500:].strip()
     raise TransientError(
-        f"{doing} on host {connection.name}: {stderr or 'connection lost'}", reason="HostUnreachable", host=connection.name
+        f"{doing} on host {connection.name}: {stderr or 'connection lost'}", reason=Reason.HOST_UNREACHABLE, host=connection.name
     )
 
 

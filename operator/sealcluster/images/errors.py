@@ -19,55 +19,56 @@
     └── StoreFull             the content store has no space left
 """
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError
 
 
 class InvalidReference(TerminalError):
     """The text is not an image reference."""
 
-    default_reason = "InvalidSpec"
+    default_reason = Reason.INVALID_SPEC
 
 
 class ImageNotFound(TerminalError):
     """No such repository, tag or file."""
 
-    default_reason = "ImageNotFound"
+    default_reason = Reason.IMAGE_NOT_FOUND
 
 
 class ImageAuthFailed(TerminalError):
     """The registry rejects the credentials or requires some."""
 
-    default_reason = "ImagePullFailed"
+    default_reason = Reason.IMAGE_PULL_FAILED
 
 
 class RegistryUntrusted(TerminalError):
     """The TLS certificate, address or redirect of the registry is not trusted."""
 
-    default_reason = "ImagePullFailed"
+    default_reason = Reason.IMAGE_PULL_FAILED
 
 
 class ArchMismatch(TerminalError):
     """The image is not built for this architecture. The message lists the available ones."""
 
-    default_reason = "ArchMismatch"
+    default_reason = Reason.ARCH_MISMATCH
 
 
 class UnsupportedImage(TerminalError):
     """The image is of a kind that SealCluster does not install."""
 
-    default_reason = "UnsupportedImage"
+    default_reason = Reason.UNSUPPORTED_IMAGE
 
 
 class ImageCollision(TerminalError):
     """Two container images would have the same name in the cluster's registry."""
 
-    default_reason = "UnsupportedImage"
+    default_reason = Reason.UNSUPPORTED_IMAGE
 
 
 class ImageCorrupt(TerminalError):
     """The content of the image is invalid."""
 
-    default_reason = "ImageCorrupt"
+    default_reason = Reason.IMAGE_CORRUPT
 
 
 class DigestMismatch(ImageCorrupt):
@@ -85,7 +86,7 @@ class TooLarge(ImageCorrupt):
 class RegistryUnavailable(TransientError):
     """The registry gives no usable answer at the moment. `delay` is the wait it asked for, in seconds."""
 
-    default_reason = "ImagePullFailed"
+    default_reason = Reason.IMAGE_PULL_FAILED
 
     def __init__(self, message: str, *, delay: float | None = None, remedy: str = "") -> None:
         super().__init__(message, remedy=remedy)
@@ -95,4 +96,4 @@ class RegistryUnavailable(TransientError):
 class StoreFull(TransientError):
     """The content store has no space left."""
 
-    default_reason = "ImagePullFailed"
+    default_reason = Reason.IMAGE_PULL_FAILED

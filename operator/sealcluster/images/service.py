@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import Origin, is_built_in, origin_of, recipe_of
 from sealcluster.core.errors import TransientError
 from sealcluster.core.images import ImageInfo
@@ -241,10 +242,10 @@ class ImageService:
             every = (image for images in self._images.values() for image in images.values())
             image = next((image for image in every if digest in image.store.usage.names), None)
             if image is None:
-                raise TransientError(f"opening content {digest[:12]}: the image store does not have it", reason="ImagePullFailed")
+                raise TransientError(f"opening content {digest[:12]}: the image store does not have it", reason=Reason.IMAGE_PULL_FAILED)
             await self.resolve(image.name, image.ref, image.arch, image.auth, digest=image.digest, user=image.user, origin=image.origin)
             if not await self._run(self._store.verify, digest):
-                raise TransientError(f"opening content {digest[:12]}: the image store lost it again", reason="ImagePullFailed")
+                raise TransientError(f"opening content {digest[:12]}: the image store lost it again", reason=Reason.IMAGE_PULL_FAILED)
         self._verified.add(digest)
 
     async def _run(self, function: Callable[[*Ts], T], *args: *Ts) -> T:

@@ -6,6 +6,7 @@ import json
 from collections.abc import AsyncIterator
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.kubeconfig import read_published
@@ -69,7 +70,7 @@ class ArgoClusters:
         if any(labels.get(key) != value for key, value in ours.items()):
             raise TerminalError(
                 f"registering {namespace}/{name} in Argo CD: Secret {self._namespace}/{found['metadata']['name']} exists but was not created by SealCluster",
-                reason="StorageRefused",
+                reason=Reason.STORAGE_REFUSED,
                 remedy="remove or rename that Secret",
             )
         return found

@@ -18,6 +18,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 
 _LONGEST_MESSAGE = 1000
@@ -64,7 +65,7 @@ class NotFound(TerminalError):
 class Refused(TerminalError):
     """The API server refuses this request permanently. `status`: HTTP code. `named`: the answer names the invalid field or object."""
 
-    default_reason = "StorageRefused"
+    default_reason = Reason.STORAGE_REFUSED
 
     def __init__(self, message: str, *, status: int, remedy: str = "", named: bool = True) -> None:
         super().__init__(message, remedy=remedy)

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import yaml_reader
 from sealcluster.core.errors import TerminalError
 
@@ -64,6 +65,6 @@ def _texts(entries: Any, what: str, wanted: dict[str, re.Pattern[str]], source: 
 def _not_ours(source: str, problem: str) -> TerminalError:
     return TerminalError(
         f"reading the kubeconfig in {source}: {problem}",
-        reason="StorageRefused",
+        reason=Reason.STORAGE_REFUSED,
         remedy="delete the Secret: the operator writes it again",
     )

@@ -7,6 +7,7 @@ import logging
 from collections.abc import Sequence
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import evidence
 from sealcluster.core.errors import SealError, StateConflict, TerminalError
 from sealcluster.core.evidence import Evidence
@@ -22,7 +23,8 @@ from sealcluster.kube.resources import CONFIGMAPS, SECRETS, Resource
 KUBECONFIG_KEY = "value"
 EVIDENCE_KEY = "evidence.json"
 PREFLIGHT_KEY = "preflight.json"
-COPIES, COPIES_KEY = "ssh-copy", "secrets.json"
+COPIES = "ssh-copy"
+COPIES_KEY = "secrets.json"
 
 log = logging.getLogger(__name__)
 
@@ -107,7 +109,7 @@ class KubeManagement:
         if not is_ours(found, self._name):
             raise TerminalError(
                 f"writing {self._source(suffix)}: a Secret with this name exists but was not created by SealCluster",
-                reason="StorageRefused",
+                reason=Reason.STORAGE_REFUSED,
                 remedy="remove or rename that Secret",
             )
         if found.get("data") != body["data"]:
@@ -124,7 +126,7 @@ class KubeManagement:
         if not reference:
             raise TerminalError(
                 "looking for credentials: neither spec.ssh nor the host's entry in spec.hosts names a Secret",
-                reason="SecretMissing",
+                reason=Reason.SECRET_MISSING,
                 remedy="set spec.ssh.credentialsSecretRef.name to a Secret in the namespace of the SealCluster",
             )
         found, source = await self._read_reference(SECRETS, reference)

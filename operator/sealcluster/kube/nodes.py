@@ -1,4 +1,4 @@
-"""Turns Node and Deployment objects into facts, and changes to a Node into patches. Pure functions."""
+"""Turns Nodes, Deployments and DaemonSets into facts, and changes to a Node into patches. Pure functions."""
 
 from __future__ import annotations
 
@@ -45,6 +45,15 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
 def dns_ready(deployments: Sequence[Mapping[str, Any]]) -> bool:
     """True if a deployment has a ready pod, or if there are no deployments."""
     return not deployments or any(((d.get("status") or {}).get("readyReplicas") or 0) > 0 for d in deployments)
+
+
+def unsettled_pods(daemon_set: Mapping[str, Any]) -> int:
+    """The outdated pods of a DaemonSet plus its unavailable ones. The sum falls while a rollout goes on."""
+    status = daemon_set.get("status") or {}
+    desired = int(status.get("desiredNumberScheduled") or 0)
+    seen = (status.get("observedGeneration") or 0) >= daemon_set["metadata"].get("generation", 0)
+    updated = int(status.get("updatedNumberScheduled") or 0) if seen else 0
+    return max(0, desired - updated) + int(status.get("numberUnavailable") or 0)
 
 
 def node_patch(node: Mapping[str, Any], labels: Mapping[str, str | None], taints: Sequence[Taint] | None) -> dict[str, Any]:

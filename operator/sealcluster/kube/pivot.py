@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
@@ -23,7 +24,9 @@ from sealcluster.kube.resources import CONFIGMAPS, SEALCLUSTERS, SECRETS, Resour
 Texts = Mapping[tuple[str, str], Mapping[str, str]]
 """Secrets and ConfigMaps of users by (kind, name)."""
 
-CREATE, KEEP, REPLACE = "create", "keep", "replace"
+CREATE = "create"
+KEEP = "keep"
+REPLACE = "replace"
 
 
 @dataclass(frozen=True)
@@ -144,7 +147,7 @@ class Handover:
         return Piece(CREATE if there is None else KEEP, kind, name, "from the command line")
 
     def _taken(self, what: str, remedy: str = "use another namespace, or another name") -> TerminalError:
-        return TerminalError(f"{self._doing} {self._name}: {what}", reason="InvalidSpec", remedy=remedy)
+        return TerminalError(f"{self._doing} {self._name}: {what}", reason=Reason.INVALID_SPEC, remedy=remedy)
 
     def _place(self, suffix: str) -> str:
         return f"{self._namespace}/{self._name}-{suffix}"

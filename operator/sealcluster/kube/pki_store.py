@@ -11,6 +11,7 @@ import json
 from dataclasses import asdict
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import StateConflict, TerminalError
 from sealcluster.core.ports import PKI
 from sealcluster.kube.client import KubeClient
@@ -26,7 +27,8 @@ STAGED = "pki"
 STAGED_KEY = "pki.json"
 REPLACES = "replaces"
 """Key of the staged PKI that is true if it replaces an existing one."""
-ENCRYPTION, ENCRYPTION_KEY = "encryption", "encryption.yaml"
+ENCRYPTION = "encryption"
+ENCRYPTION_KEY = "encryption.yaml"
 REQUIRED = (*PAIRS, "registry")
 SUFFIXES = (*REQUIRED, ENCRYPTION)
 """Clusters of releases that did not encrypt Secrets in etcd have no `<name>-encryption`."""
@@ -54,7 +56,7 @@ class PKIStore:
             there = [f"{self._cluster}-{suffix}" for suffix in found]
             raise TerminalError(
                 f"reading the cluster's PKI: missing Secrets: {', '.join(absent)}; existing ones: {', '.join(there)}",
-                reason="PKIMissing",
+                reason=Reason.PKI_MISSING,
                 remedy=f"restore them from a backup or a control-plane host's /etc/kubernetes/pki (tls.crt, tls.key; registry: password); {NOT_INITIALIZED}",
             )
         return self._pki(found)
@@ -138,7 +140,7 @@ class PKIStore:
             # The parser's message may quote a key, so it is left out.
             raise TerminalError(
                 f"reading {self._source(STAGED)}: it does not contain a valid PKI",
-                reason="PKIInvalid",
+                reason=Reason.PKI_INVALID,
                 remedy="remove or rename this Secret if the operator did not create it",
             ) from None
 

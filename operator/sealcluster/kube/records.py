@@ -9,6 +9,7 @@ import zlib
 from collections.abc import Mapping
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.secret_data import encode
@@ -92,6 +93,6 @@ def _unpacked(packed: bytes) -> bytes:
 def _unreadable(source: str, cause: str) -> TerminalError:
     return TerminalError(
         f"reading {source}: {cause}",
-        reason="StateUnreadable",
+        reason=Reason.STATE_UNREADABLE,
         remedy="restore the Secret from a backup; the record cannot be rebuilt from the hosts",
     )

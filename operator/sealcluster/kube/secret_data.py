@@ -8,6 +8,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import user_text
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
@@ -21,7 +22,7 @@ DOCKER_CONFIG_KEY = ".dockerconfigjson"
 
 def missing(source: str, what: str = "it does not exist", remedy: str = "create it in the namespace of the SealCluster") -> TerminalError:
     """The error for a missing or unusable Secret, or a part of it. `source` is ``Secret ns/name``."""
-    return TerminalError(f"reading {source}: {what}", reason="SecretMissing", remedy=remedy)
+    return TerminalError(f"reading {source}: {what}", reason=Reason.SECRET_MISSING, remedy=remedy)
 
 
 def encode(data: Mapping[str, str]) -> dict[str, str]:

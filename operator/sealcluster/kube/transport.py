@@ -22,6 +22,7 @@ from kubernetes.aio.client.configuration import Configuration
 from kubernetes.aio.client.rest import RESTClientObject
 from kubernetes.aio.config import ConfigException, load_incluster_config, load_kube_config, load_kube_config_from_dict
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.kube.errors import Answer, Unavailable
 
@@ -84,7 +85,7 @@ class Transport:
                 config = _data_in_files(yaml.safe_load(text), Path(directory))
             except (yaml.YAMLError, ValueError, TypeError, AttributeError, KeyError, RecursionError) as error:
                 raise TerminalError(
-                    f"reading kubeconfig: {type(error).__name__}", reason="StorageRefused", remedy="provide a valid kubeconfig"
+                    f"reading kubeconfig: {type(error).__name__}", reason=Reason.STORAGE_REFUSED, remedy="provide a valid kubeconfig"
                 ) from error
             return await _load(cls, "reading kubeconfig", load, proxied=False, config_dict=config)
 
@@ -98,7 +99,7 @@ class Transport:
         except ConfigException as error:
             raise TerminalError(
                 f"reading the ServiceAccount of this pod: {error}",
-                reason="StorageRefused",
+                reason=Reason.STORAGE_REFUSED,
                 remedy="outside of a cluster, provide a kubeconfig",
             ) from error
         configuration.proxy = configuration.proxy or _proxy(configuration.host)
@@ -214,7 +215,7 @@ async def _load(cls: type[Transport], doing: str, load: Any, *, proxied: bool = 
     except (ConfigException, OSError, ValueError, TypeError, AttributeError, KeyError, yaml.YAMLError) as error:
         cause = str(error) if isinstance(error, ConfigException | OSError) else f"{type(error).__name__}: not a valid kubeconfig"
         raise TerminalError(
-            f"{doing}: {cause}", reason="StorageRefused", remedy="check the kubeconfig, its context and its certificates"
+            f"{doing}: {cause}", reason=Reason.STORAGE_REFUSED, remedy="check the kubeconfig, its context and its certificates"
         ) from error
 
 

@@ -15,15 +15,16 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TypeVar
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
-from sealcluster.core.ports import PKI, Clock, DrainPods, Endpoint
+from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
-from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch
-from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DEPLOYMENTS, NODES, SECRETS
+from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
+from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DAEMON_SETS, DEPLOYMENTS, NODES, SECRETS
 from sealcluster.kube.role_bindings import kubeadm_bindings
 from sealcluster.kube.serving_requests import SIGNER, decision, undecided
 from sealcluster.kube.transport import Transport
@@ -57,7 +58,7 @@ Session = Callable[[], Awaitable[tuple[Transport, _Pool]]]
 class KubeWorkload:
     """The API of one cluster. `session` returns its connections, which open at first use and belong to `KubeWorkloads`."""
 
-    def __init__(self, session: Session, endpoints: Sequence[Endpoint], clock: Clock) -> None:
+    def __init__(self, session: Session, endpoints: Sequence[ApiServer], clock: Clock) -> None:
         self._session = session
         self._endpoints = tuple(endpoints)
         self._clock = clock
@@ -138,6 +139,15 @@ class KubeWorkload:
 
         await self._call(change)
 
+    async def unsettled_proxies(self) -> int:
+        """The outdated pods of kube-proxy plus its unavailable ones; 0 in a cluster without it."""
+
+        async def read(client: KubeClient) -> int:
+            found = await client.find(DAEMON_SETS, "kube-proxy", "kube-system")
+            return 0 if found is None else unsettled_pods(found)
+
+        return await self._call(read)
+
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """One round of eviction. Returns the number of remaining pods and why the first one is blocked (empty if it is not)."""
         left, blocked = await self._call(lambda client: evict_round(client, node, force=force, empty_dir=empty_dir, pods=pods))
@@ -203,7 +213,7 @@ class KubeWorkload:
             return frozenset()
         transport, pool = await self._session()
 
-        async def one(endpoint: Endpoint) -> bool:
+        async def one(endpoint: ApiServer) -> bool:
             try:
                 await KubeClient(transport, server=_url(endpoint), timeout=PROBE_SECONDS, attempts=1).raw("/readyz")
             except SealError as error:
@@ -243,7 +253,7 @@ class KubeWorkload:
     async def _call(self, work: Callable[[KubeClient], Awaitable[T]]) -> T:
         """Send the request to the first control-plane host that answers. Hosts that answered last time come first."""
         if not self._endpoints:
-            raise TransientError("using the cluster's API: no control-plane host is known", reason="EndpointUnreachable")
+            raise TransientError("using the cluster's API: no control-plane host is known", reason=Reason.ENDPOINT_UNREACHABLE)
         transport, pool = await self._session()
         last: Unavailable | None = None
         for endpoint in sorted(self._endpoints, key=lambda e: e.host not in pool.healthy):
@@ -260,11 +270,11 @@ class KubeWorkload:
                 raise TransientError(str(error), remedy="no action needed: the cluster is observed again") from error
         assert last is not None
         raise TransientError(
-            f"using the cluster's API: no control-plane host answered; last error: {last}", reason="EndpointUnreachable"
+            f"using the cluster's API: no control-plane host answered; last error: {last}", reason=Reason.ENDPOINT_UNREACHABLE
         ) from last
 
 
-def _url(endpoint: Endpoint) -> str:
+def _url(endpoint: ApiServer) -> str:
     address = f"[{endpoint.address}]" if ":" in endpoint.address else endpoint.address
     return f"https://{address}:{endpoint.port}"
 
@@ -274,7 +284,7 @@ LIFETIME_SECONDS = 86400.0
 """Maximum age of a connection pool in seconds, even in constant use: its client certificate is short-lived."""
 LAST_REQUESTS_SECONDS = 300.0
 """A replaced pool stays open for this many seconds, so that running operations can finish."""
-KubeconfigFor = Callable[[str, Endpoint, str, PKI], str]
+KubeconfigFor = Callable[[str, ApiServer, str, PKI], str]
 """(cluster, endpoint, domain, pki) -> admin kubeconfig. It creates a key, which takes time, so it runs in a thread."""
 
 
@@ -289,7 +299,7 @@ class KubeWorkloads:
         self._retired: dict[Transport, asyncio.TimerHandle] = {}
         self._closing: set[asyncio.Task[None]] = set()
 
-    def open(self, cluster: str, endpoints: Sequence[Endpoint], domain: str, pki: PKI) -> KubeWorkload:
+    def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> KubeWorkload:
         """A handle for the cluster's API. It connects at first use and shares the connection pool of its cluster, domain and CA."""
         key = (cluster, domain, hashlib.sha256(pki.ca[0].encode()).hexdigest())
 
@@ -312,7 +322,7 @@ class KubeWorkloads:
             self._end(transport)
         await asyncio.gather(*self._closing)
 
-    async def _session(self, key: tuple[str, str, str], endpoint: Endpoint, pki: PKI) -> tuple[Transport, _Pool]:
+    async def _session(self, key: tuple[str, str, str], endpoint: ApiServer, pki: PKI) -> tuple[Transport, _Pool]:
         cluster, domain, _ = key
         pool = self._pools.setdefault(key, _Pool())
         async with pool.opening:

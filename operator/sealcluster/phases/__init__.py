@@ -10,7 +10,7 @@ from sealcluster.phases.base import Context, Executor, Phase
 from sealcluster.phases.bootstrap import Bootstrap
 from sealcluster.phases.certificate_authorities import CertificateAuthorities
 from sealcluster.phases.certificates import Certificates
-from sealcluster.phases.claim import Claim
+from sealcluster.phases.claim import ClaimHosts
 from sealcluster.phases.control_plane_address import ControlPlaneAddress
 from sealcluster.phases.distribute_registry import DistributeRegistry
 from sealcluster.phases.distribute_rootfs import DistributeRootfs
@@ -30,7 +30,7 @@ from sealcluster.phases.move_hosts import MoveHosts
 from sealcluster.phases.node_settings import NodeSettings
 from sealcluster.phases.preflight import Preflight
 from sealcluster.phases.pull_container_images import PullContainerImages
-from sealcluster.phases.pull_images import PullImages
+from sealcluster.phases.pull_images import PullClusterImages
 from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
@@ -40,9 +40,9 @@ from sealcluster.rules import rootfs_files
 
 PHASES: tuple[Phase, ...] = (
     Preflight(),
-    PullImages(),
+    PullClusterImages(),
     CertificateAuthorities(),
-    Claim(),
+    ClaimHosts(),
     Firewall(),
     DistributeRootfs(),
     DistributeRegistry(),

@@ -18,14 +18,15 @@ from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB, INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.key_files import IN_USE, OWN_FILES, SERVICE_ACCOUNT_FILES, pair_in
 from sealcluster.core.look import Look
 from sealcluster.core.ops import Claim, Job, TakeSnapshot
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
-from sealcluster.core.updates import INIT_SCRIPT
-from sealcluster.core.view import CLAIMED, JOINED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
@@ -69,7 +70,7 @@ class Adopt(Phase):
         for host in (h for h in view.desired if h.facts is not None):
             if view.spec.images and host.entry is None and view.node(host) is None:
                 continue  # it joins after the conversion
-            if host.entry is None or not (ours(view, host) and host.done(JOINED)):
+            if host.entry is None or not (ours(view, host) and host.done(JOIN_JOB)):
                 waiting_for = "" if view.leader is not None else "an API server"
                 actions.append(Action(self.name, ADD, host.name, "it is not on record", waiting_for))
             elif host.entry != _entry(view, host):
@@ -219,7 +220,7 @@ async def _look(context: Context, view: ClusterView, hosts: Sequence[HostView]) 
 async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
     """The journal of the host then says what that of a host which SealCluster has joined says."""
     op = Claim(view.state.cluster_id, host.name, adopted=True)
-    for step in (step for step in (CLAIMED, JOINED) if not (ours(view, host) and host.done(step))):
+    for step in (step for step in (CLAIM_JOB, JOIN_JOB) if not (ours(view, host) and host.done(step))):
         await context.executor.run(host.name, Job(step, digest(op.cluster_id, host.name), op, 60), reason=Reason.HOST_CHANGE_FAILED)
 
 

@@ -17,11 +17,13 @@ from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import JobFailed
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
+from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB
 from sealcluster.core.ops import Guest, Job
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import STARTED, GuestRecord
-from sealcluster.core.view import CLAIMED, JOINED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.variables import expand
 from sealcluster.rules.applications import installs_tool, sealos_call
@@ -29,7 +31,7 @@ from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd_restore import before_restore
 from sealcluster.rules.host_removal import ours
-from sealcluster.rules.names import API_SERVER, running_job
+from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight import CLUSTER, preflight
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
@@ -37,8 +39,10 @@ from sealcluster.rules.rootfs_files import application_files
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
 INSTALL = ActionType("install", "install {subject}", Stops.NOTHING)
 
-KUBE_PROXY, KUBE_PROXY_PORT = "kube-proxy to start", 10256
-"""What the pod network waits for, and the port of kube-proxy's health check."""
+KUBE_PROXY_START = "kube-proxy to start"
+"""What the pod network waits for."""
+KUBE_PROXY_PORT = 10256
+"""Port of kube-proxy's health check."""
 TIMEOUT = 1800.0
 """Seconds after which the commands of an image are ended."""
 EXPIRY = TIMEOUT + 60.0
@@ -90,7 +94,7 @@ class ApplicationImages(Phase):
         on = runner.name if runner else ""
         if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):
             return Action(self.name, INSTALL, on, f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
-        watch = (on,) if waiting_for == KUBE_PROXY else ()
+        watch = (on,) if waiting_for == KUBE_PROXY_START else ()
         why = "they have not succeeded yet"
         return Action(self.name, RUN, on, why, waiting_for, subject=image.name, watch=watch, job=_job(image))
 
@@ -141,7 +145,7 @@ class ApplicationImages(Phase):
     @staticmethod
     def _waiting_for(view: ClusterView, image: ImageInfo) -> str:
         if not view.initialized or view.leader is None:
-            return API_SERVER
+            return REACHABLE_API_SERVER
         if view.updates.outdated_control_plane:
             return f"{view.updates.outdated_control_plane} to be updated"
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
@@ -150,7 +154,7 @@ class ApplicationImages(Phase):
         if not early or not _services_work(view, view.leader):
             joining = _needed(view, _joining(view))
             if joining:
-                return KUBE_PROXY if early else f"{joining[0].name} to join"
+                return KUBE_PROXY_START if early else f"{joining[0].name} to join"
         registry = view.registry
         if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
             return "the registry to hold the images"
@@ -169,7 +173,7 @@ class ApplicationImages(Phase):
             env = host_env(view, host)
             op = Guest(paths.rootfs(view.name), commands(view, image, env), env)
             await context.executor.run(
-                host.name, Job(step, self._host_digest(view, host, image), op, timeout=TIMEOUT), reason="GuestFailed"
+                host.name, Job(step, self._host_digest(view, host, image), op, timeout=TIMEOUT), reason=Reason.GUEST_FAILED
             )
             return
         if action.type is INSTALL:
@@ -277,10 +281,10 @@ def _needed(view: ClusterView, joining: list[HostView]) -> list[HostView]:
     New are those that had not joined when the joining ones were claimed: an application that
     comes with new hosts may be meant for them.
     """
-    claimed = min((_seconds_since(view, h, CLAIMED) for h in joining), default=math.inf)
+    claimed = min((_seconds_since(view, h, CLAIM_JOB) for h in joining), default=math.inf)
     if claimed == math.inf:
         return joining
-    faster = sum(_seconds_since(view, h, JOINED) <= claimed for h in view.workers)
+    faster = sum(_seconds_since(view, h, JOIN_JOB) <= claimed for h in view.workers)
     slower = [h for h in joining if not h.is_control_plane]
     if faster < max(1, len(slower)):
         return joining

@@ -22,7 +22,7 @@ from sealcluster.core.view import ClusterView
 class Executor(Protocol):
     """The only way to change anything. It keeps the journal and the fence, and stops when the action is cancelled."""
 
-    async def run(self, host: str, job: Job, *, reason: str) -> JobResult:
+    async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
         """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines."""
         ...
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import CLAIMED, INITIALIZED, RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.bootstrap import CHECK, INIT, INIT_CRI, bootstrapped, script_job, script_ran
+from sealcluster.rules.bootstrap import CHECK, INIT_CRI, bootstrapped, script_job, script_ran
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves, rootfs_ready
 from sealcluster.rules.hosts_file import hosts_file_written
@@ -26,7 +29,7 @@ class Bootstrap(Phase):
         actions = []
         done = 0
         for host in view.desired:
-            if not host.done(CLAIMED) or not view.images_for(host):
+            if not host.done(CLAIM_JOB) or not view.images_for(host):
                 continue
             if bootstrapped(view, host) or view.joined(host):  # on joined hosts, new images are a matter of the rollout
                 done += 1
@@ -54,12 +57,12 @@ class Bootstrap(Phase):
         scripts = view.updates.revision(host).scripts
         if CHECK in scripts and not host.done(CHECK, view.updates.revision(host).script(CHECK)):
             return CHECK
-        return INIT_CRI if INIT_CRI in scripts and not script_ran(view, host, INIT_CRI) else INIT
+        return INIT_CRI if INIT_CRI in scripts and not script_ran(view, host, INIT_CRI) else INIT_SCRIPT
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Run the script."""
         job = script_job(view, view.hosts[action.host], action.subject)
-        await context.executor.run(action.host, job, reason="CheckScriptFailed" if action.subject == CHECK else "ScriptFailed")
+        await context.executor.run(action.host, job, reason=Reason.CHECK_SCRIPT_FAILED if action.subject == CHECK else Reason.SCRIPT_FAILED)
 
 
 def _awaits_reset(view: ClusterView, host: HostView) -> bool:
@@ -67,7 +70,7 @@ def _awaits_reset(view: ClusterView, host: HostView) -> bool:
     assert host.facts is not None
     if must_reset(host):
         return True
-    tried = host.facts.journal.get(INITIALIZED)
+    tried = host.facts.journal.get(INIT_JOB)
     if view.initialized or tried is None or tried.state == "done" or view.state.init.host != host.name:
         return False
     return tried.digest == init_digest(view.state.cluster_id, view.state.init.attempt) and not host.done(RESET_JOB, tried.digest)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,7 +25,7 @@ class CertificateAuthorities(Phase):
         """One action before `kubeadm init`; a problem if they are missing later."""
         if view.pki is not None:
             lost = view.state.hardened and not view.pki.encryption
-            problem = Problem("PKIMissing", missing_keys(view), phase=self.name, remedy=restore_keys(view), cluster=True)
+            problem = Problem(Reason.PKI_MISSING, missing_keys(view), phase=self.name, remedy=restore_keys(view), cluster=True)
             return PhasePlan(problems=(problem,) if lost else (), done=1, total=1)
         if self.key("", CREATE) in view.running_keys:
             return PhasePlan(total=1)
@@ -37,7 +38,7 @@ class CertificateAuthorities(Phase):
 
     def _missing(self, view: ClusterView) -> Problem:
         return Problem(
-            "PKIMissing",
+            Reason.PKI_MISSING,
             "the Secrets with the cluster's certificate authorities are missing, and a running cluster must never get new ones",
             phase=self.name,
             remedy=f"restore the Secrets {view.name}-ca, -etcd, -proxy and -sa from a backup, or from /etc/kubernetes/pki of any "

@@ -12,20 +12,22 @@ from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import JournalEntry
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
 from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, RestartPods
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
-from sealcluster.core.view import CLAIMED, INITIALIZED, JOINED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.certificates import (
     API_SERVER_JOB,
     CONTROLLERS_JOB,
-    RESTART_JOB,
+    RESTART_CONTROLLERS_JOB,
     RESTART_TIMEOUT,
     authority_files,
     certificates_ready,
-    distrustful,
     expires_soon,
+    hosts_with_old_authorities,
     kubelet_expired,
     parse_requests,
     request_config,
@@ -42,8 +44,9 @@ RESTART_ALL = ActionType("restart", "restart the controller manager, the schedul
 """While the certificate authorities are replaced. An API server looks for a new client certificate every few minutes
 only, but kubelets soon accept no other."""
 RESTART_API = ActionType("restart-api-server", "restart the API server", Stops.API_SERVER)
-REQUESTS_JOB, INSTALL_JOB = "certificate-requests", "certificates"
-API_SERVER = "kube-apiserver"
+REQUESTS_JOB = "certificate-requests"
+INSTALL_JOB = "certificates"
+API_SERVER_CONTAINER = "kube-apiserver"
 CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
 CONTROLLER_CERTIFICATES = frozenset({"controller-manager.conf", "scheduler.conf"})
 API_SERVER_LIFE = 365 * 86400.0
@@ -77,15 +80,15 @@ class Certificates(Phase):
     changes_nodes = True
     during_restore = True
     needs_texts = False
-    parallel_jobs = frozenset({REQUESTS_JOB, INSTALL_JOB, CONTROLLERS_JOB, RESTART_JOB, API_SERVER_JOB})
+    parallel_jobs = frozenset({REQUESTS_JOB, INSTALL_JOB, CONTROLLERS_JOB, RESTART_CONTROLLERS_JOB, API_SERVER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Control-plane hosts that lack a certificate or need new ones."""
         actions: list[Action] = []
         done = 0
-        changing = {h.name for h in distrustful(view)}
+        changing = {h.name for h in hosts_with_old_authorities(view)}
         for host in view.control_plane:
-            if host.entry is None or not host.done(CLAIMED):
+            if host.entry is None or not host.done(CLAIM_JOB):
                 done += host.entry is not None and host.facts is None and view.joined(host)
                 continue
             if view.pki is not None and view.initialized and view.joined(host):
@@ -232,17 +235,17 @@ def _can_take_a_turn(view: ClusterView, action: Action) -> bool:
 
 def _restart_job(host: HostView, kind: ActionType) -> Job:
     if kind is not RESTART_API:
-        containers = (API_SERVER, *CONTROLLERS) if kind is RESTART_ALL else CONTROLLERS
-        return Job(RESTART_JOB, restart_digest(host), RestartPods(containers), timeout=RESTART_TIMEOUT)
+        containers = (API_SERVER_CONTAINER, *CONTROLLERS) if kind is RESTART_ALL else CONTROLLERS
+        return Job(RESTART_CONTROLLERS_JOB, restart_digest(host), RestartPods(containers), timeout=RESTART_TIMEOUT)
     last = api_server_start(host)
     assert last is not None
-    return Job(API_SERVER_JOB, digest(last.step, last.digest, last.attempt), RestartPods((API_SERVER,)), timeout=RESTART_TIMEOUT)
+    return Job(API_SERVER_JOB, digest(last.step, last.digest, last.attempt), RestartPods((API_SERVER_CONTAINER,)), timeout=RESTART_TIMEOUT)
 
 
 def api_server_start(host: HostView) -> JournalEntry | None:
     """The last journal entry that started the host's API server. It may have started since then, for example after a reboot: then it is restarted
     earlier than necessary."""
-    steps = (INITIALIZED, JOINED, API_SERVER_JOB)
+    steps = (INIT_JOB, JOIN_JOB, API_SERVER_JOB)
     found = [e for e in host.facts.journal.values() if e.step in steps and e.state == "done"] if host.facts is not None else []
     return found[-1] if found else None
 

@@ -6,10 +6,11 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
-from sealcluster.core.ops import Claim as ClaimOp
-from sealcluster.core.ops import Job
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB
+from sealcluster.core.ops import Claim, Job
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import CLAIMED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.firewall import before_new_hosts
@@ -20,7 +21,7 @@ CLAIM = ActionType("claim", "claim", Stops.NOTHING)
 UPDATE = ActionType("update", "update its record", Stops.NOTHING)
 
 
-class Claim(Phase):
+class ClaimHosts(Phase):
     """The first change on a host. Once the inventory has its entry, the owner file must follow, also if the cluster is being deleted."""
 
     name = "claim"
@@ -67,9 +68,9 @@ class Claim(Phase):
         await context.executor.run(
             host.name,
             Job(
-                CLAIMED,
+                CLAIM_JOB,
                 digest(cluster, host.name),
-                ClaimOp(cluster, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack),
+                Claim(cluster, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack),
                 timeout=60,
             ),
             reason=Reason.HOST_CHANGE_FAILED,

@@ -11,10 +11,12 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import VERSION, image_set
+from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import CommitRegistry, Job, PrepareRegistry, RunScript
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.view import CLAIMED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.htpasswd import htpasswd
 from sealcluster.rules.distribute_registry import PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
@@ -43,7 +45,7 @@ class DistributeRegistry(Phase):
         actions = []
         done = 0
         for host in view.registry_hosts:
-            if not host.done(CLAIMED) or not view.desired_images(host):
+            if not host.done(CLAIM_JOB) or not view.desired_images(host):
                 continue
             outdated = not view.images_for(host)  # it serves with its old files, and gets the new images before any host is updated
             if self._send_early(view, host):
@@ -57,7 +59,7 @@ class DistributeRegistry(Phase):
                 actions.append(Action(self.name, OFFER, host.name, "they download it from here", waiting_for, watch=(host.name,)))
             elif not tree_ready(view, host):
                 waiting_for = "the images that are being sent" if f"{host.name}/{UPLOAD_QUEUE}" in view.running else ""
-                waiting_for = f"the images for {view.unresolved}" if view.unresolved else waiting_for
+                waiting_for = f"the images for {view.unresolved_architecture}" if view.unresolved_architecture else waiting_for
                 actions.append(Action(self.name, SYNC, host.name, "it lacks images", waiting_for, upload=True, job=TREE_JOB))
             else:
                 done += 1
@@ -71,7 +73,7 @@ class DistributeRegistry(Phase):
             return ()
         text = f"hosts cannot join while {hosts[0].name} is down: it serves the cluster's registry"
         remedy = f"bring {hosts[0].name} back, or move the role registry to another host in spec.hosts"
-        return (Problem("RegistryFailed", text, hosts[0].name, self.name, remedy),)
+        return (Problem(Reason.REGISTRY_FAILED, text, hosts[0].name, self.name, remedy),)
 
     @staticmethod
     def _send_early(view: ClusterView, host: HostView) -> bool:
@@ -95,7 +97,7 @@ class DistributeRegistry(Phase):
             missing = await context.executor.missing(host.name, parts, paths.registry_tree(view.name))
             await context.executor.send(host.name, sorted(missing), context.progress)
             op = CommitRegistry(paths.registry_tree(view.name), (), (), parts, PARTS_REPOSITORY)
-            await context.executor.run(host.name, Job(PARTS_JOB, parts_digest(view, host), op), reason="RegistryFailed")
+            await context.executor.run(host.name, Job(PARTS_JOB, parts_digest(view, host), op), reason=Reason.REGISTRY_FAILED)
         else:
             await self._fill(context, view, host)
 
@@ -111,9 +113,9 @@ class DistributeRegistry(Phase):
         )
         identity = _registry_digest(view, host)
         if not running_job(host, REGISTRY_JOB):  # an earlier operator's script still runs: wait for it, and change nothing beneath it
-            await context.executor.run(host.name, Job("registry-prepare", identity, prepare), reason="RegistryFailed")
+            await context.executor.run(host.name, Job("registry-prepare", identity, prepare), reason=Reason.REGISTRY_FAILED)
         script = RunScript(f"{root}/scripts", _script(view, host), env, unit="registry")
-        await context.executor.run(host.name, Job(REGISTRY_JOB, identity, script, timeout=300), reason="RegistryFailed")
+        await context.executor.run(host.name, Job(REGISTRY_JOB, identity, script, timeout=300), reason=Reason.REGISTRY_FAILED)
 
     async def _fill(self, context: Context, view: ClusterView, host: HostView) -> None:
         tree = view.registry_tree
@@ -130,7 +132,7 @@ class DistributeRegistry(Phase):
         op = CommitRegistry(
             root, blobs, tree.links, indexes=tree.indexes, versions=_links_of_versions(view), running=_running_versions(view)
         )
-        await context.executor.run(host.name, Job(TREE_JOB, identity, op), reason="RegistryFailed")
+        await context.executor.run(host.name, Job(TREE_JOB, identity, op), reason=Reason.REGISTRY_FAILED)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether the registry holds all images."""

@@ -15,16 +15,16 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import CLAIMED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.distribute_rootfs import (
     EXCHANGE_JOB,
     FETCH_JOB,
-    FILES_JOB,
     OFFER_JOB,
-    PARTS_JOB,
     PARTS_REPOSITORY,
     common_layers,
     part_digests,
@@ -50,7 +50,7 @@ PREPARE_JOB = "prepare-update"
 
 EXCHANGE_PORT = 5002
 """Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""
-MANY = 5
+EXCHANGE_MIN_HOSTS = 5
 """So many hosts that lack parts exchange them. For fewer, the registry alone is about as fast."""
 OFFER_QUEUE = "offer"
 
@@ -64,7 +64,7 @@ class DistributeRootfs(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Per host: send or download what it lacks, then install."""
-        claimed = [host for host in view.desired if host.done(CLAIMED) and view.images_for(host)]
+        claimed = [host for host in view.desired if host.done(CLAIM_JOB) and view.images_for(host)]
         unfinished = [host for host in claimed if not rootfs_ready(view, host)]
         ring = exchange_ring(view) if unfinished else ()
         places = {name: place for place, name in enumerate(ring)}
@@ -72,15 +72,17 @@ class DistributeRootfs(Phase):
         for host in unfinished:
             place = places.get(host.name)
             actions.append(self._exchange(view, host, sources(ring, place)) if place else self._action(view, host))
-        for host in next_in_line(view)[: MANY - 1]:  # more hosts are quicker if they exchange the parts in their turn
-            other_parts = not host.done(PARTS_JOB, parts_digest(view, host))
+        for host in next_in_line(view)[: EXCHANGE_MIN_HOSTS - 1]:  # more hosts are quicker if they exchange the parts in their turn
+            other_parts = not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host))
             if other_parts and not _ended(host, PREPARE_JOB, _preparation(view, host).digest, "done", "failed"):
                 actions.append(Action(self.name, PREPARE, host.name, "it is updated next", job=PREPARE_JOB, housekeeping=True))
         return PhasePlan(after_opening(view, actions), done=len(claimed) - len(unfinished), total=len(view.desired))
 
     def _action(self, view: ClusterView, host: HostView) -> Action:
         if parts_present(view, host):
-            return Action(self.name, INSTALL, host.name, "its content differs from the images", _waiting_for_pki(view), job=PARTS_JOB)
+            return Action(
+                self.name, INSTALL, host.name, "its content differs from the images", _waiting_for_pki(view), job=ROOTFS_PARTS_JOB
+            )
         why = "the host lacks parts of the images"
         registry = view.registry
         if registry is None or not self._can_download(view, host, registry):
@@ -122,7 +124,7 @@ class DistributeRootfs(Phase):
         if action.type is OFFER:
             offer = replace(_offer_of(view, host), tree=paths.registry_tree(view.name))
             job = Job(OFFER_JOB, parts_digest(view, host), offer, timeout=600)
-            await context.executor.run(host.name, job, reason="DistributionFailed")
+            await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
             return
         parts = part_digests(view, host)
         if action.type is EXCHANGE and not view.joined(host):
@@ -134,9 +136,9 @@ class DistributeRootfs(Phase):
             return
         if action.type is EXCHANGE:
             job = _exchange_job(view, action, await context.executor.pieces(needed))
-            await context.executor.run(host.name, job, reason="DistributionFailed")
+            await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
         else:
-            await context.executor.run(host.name, _fetch_job(view, host, needed), reason="RegistryFailed")
+            await context.executor.run(host.name, _fetch_job(view, host, needed), reason=Reason.REGISTRY_FAILED)
 
     async def _prepare(self, context: Context, view: ClusterView, host: HostView) -> None:
         job, registry = _preparation(view, host), view.registry
@@ -151,13 +153,15 @@ class DistributeRootfs(Phase):
 
     async def _install(self, context: Context, view: ClusterView, host: HostView) -> None:
         root = paths.rootfs(view.name)
-        if not host.done(PARTS_JOB, parts_digest(view, host)):
+        if not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
             keep = len(view.desired) > 1 and any(h.name == host.name for h in view.registry_hosts)  # for the registry to offer them
             op = InstallRootfs(root, part_digests(view, host), keep_parts=keep)
-            await context.executor.run(host.name, Job(PARTS_JOB, parts_digest(view, host), op, timeout=900), reason="DistributionFailed")
+            await context.executor.run(
+                host.name, Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900), reason=Reason.DISTRIBUTION_FAILED
+            )
         files = tuple(File(f"{root}/{f.path}", f.content, f.mode) for f in rootfs_files(view, host))
-        job = Job(FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
-        await context.executor.run(host.name, job, reason="DistributionFailed")
+        job = Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
+        await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
 
 
 def _preparation(view: ClusterView, host: HostView) -> Job:
@@ -195,7 +199,7 @@ def exchange_ring(view: ClusterView) -> tuple[str, ...]:
     registry = view.registry
     if (
         registry is None
-        or not registry.done(CLAIMED)
+        or not registry.done(CLAIM_JOB)
         or view.failing(registry)
         or not view.images_for(registry)
         or str(view.spec.registry.distribution) != "Sync"
@@ -205,7 +209,7 @@ def exchange_ring(view: ClusterView) -> tuple[str, ...]:
         return ()
     lacking = [h.name for h in view.desired if h.name != registry.name and _takes_part(view, h, registry)]
     begun = any(view.hosts[name].running(EXCHANGE_JOB, parts_digest(view, registry)) for name in lacking)
-    return (registry.name, *lacking) if begun or len(lacking) >= MANY else ()
+    return (registry.name, *lacking) if begun or len(lacking) >= EXCHANGE_MIN_HOSTS else ()
 
 
 def _takes_part(view: ClusterView, host: HostView, registry: HostView) -> bool:

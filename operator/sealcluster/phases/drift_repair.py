@@ -13,16 +13,15 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, KeepManifests, PutFiles, RestoreManifests, StartUnits
+from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.drift_repair import (
-    API_SERVER,
     CONTROL_PLANE,
     COPIES,
-    ETCD,
-    MANIFESTS,
     PATIENCE,
     PORTS,
     REWRITE_JOB,
@@ -52,7 +51,7 @@ class DriftRepair(Phase):
         actions: list[Action] = []
         problems: list[Problem] = []
         joined = [h for h in view.desired if view.joined(h) and h.facts is not None and h.name not in view.updates.updating]
-        without_etcd = tuple(h.name for h in joined if ETCD in missing_manifests(view, h))
+        without_etcd = tuple(h.name for h in joined if ETCD_MANIFEST in missing_manifests(view, h))
         for host in joined:
             stopped, changed = stopped_units(view, host), changed_files(view, host)
             missing = restorable_manifests(view, host)
@@ -87,13 +86,15 @@ class DriftRepair(Phase):
             text = f"{host.name}: the static pod {MANIFESTS}/{name} is missing"
             if pod is None:
                 remedy = "restore the file from a backup, or remove the host and add it again"
-                problems.append(Problem("DriftFound", f"{text}, and the host has no copies of it", host.name, self.name, remedy))
+                problems.append(Problem(Reason.DRIFT_FOUND, f"{text}, and the host has no copies of it", host.name, self.name, remedy))
                 continue
             copy = f"{COPIES}/{name}" if pod.healthy == pod.written else f"{COPIES}/healthy/{name}"
             remedy = f"once no restore of etcd is in progress, run on {host.name}: cp -p {copy} {MANIFESTS}/"
             if left_stopped(host):  # its data may be older than those of other hosts
                 remedy = "a restore of etcd that these records do not know has stopped it; ask for one again: sealcluster restore"
-            problems.append(Problem("EtcdUnhealthy", f"{text}, and SealCluster never starts etcd unasked", host.name, self.name, remedy))
+            problems.append(
+                Problem(Reason.ETCD_UNHEALTHY, f"{text}, and SealCluster never starts etcd unasked", host.name, self.name, remedy)
+            )
         return problems
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -111,7 +112,7 @@ class DriftRepair(Phase):
         else:
             files = changed_files(view, host)
             job = Job(REWRITE_JOB, files_digest(files), PutFiles(files), timeout=60)
-        await context.executor.run(host.name, job, reason="DriftFound")
+        await context.executor.run(host.name, job, reason=Reason.DRIFT_FOUND)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether anything differs from what we left."""
@@ -137,8 +138,8 @@ def working_edits(view: ClusterView, host: HostView) -> tuple[tuple[str, str], .
 
 def _runs(view: ClusterView, host: HostView, manifest: str) -> bool:
     assert host.facts is not None
-    if manifest == API_SERVER:
+    if manifest == API_SERVER_MANIFEST:
         return host.name in view.cluster.ready_control_plane
-    if manifest == ETCD:
+    if manifest == ETCD_MANIFEST:
         return host.facts.etcd is not None and host.facts.etcd.healthy
     return PORTS[manifest] in host.facts.listening

@@ -22,6 +22,8 @@ from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import StateConflict
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ops import (
     EtcdMember,
     Job,
@@ -32,12 +34,12 @@ from sealcluster.core.ops import (
     StartEtcdMember,
     StopControlPlane,
 )
+from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import with_refusal, with_served
 from sealcluster.core.state import Pending, Refusal, RestoreRecord, StateRecord
-from sealcluster.core.updates import ETCD_MANIFEST, RETURNED
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.after_restore import REFRESH_JOB, delete_former_nodes, encrypt_secrets, refresh_configuration
 from sealcluster.phases.steps.etcd_lock import etcd_lock
@@ -63,7 +65,7 @@ from sealcluster.rules.etcd_restore import (
     taken_back,
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
-from sealcluster.rules.names import API_SERVER, PULL_IMAGES, running_job
+from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import must_move
 from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 from sealcluster.rules.restore_checks import (
@@ -95,7 +97,7 @@ ENCRYPT = ActionType("encrypt", "encrypt all Secrets again", Stops.NOTHING)
 _JOBS = {
     PREPARE: PREPARE_JOB,
     STOP: STOP_JOB,
-    RETURN: RETURNED,
+    RETURN: RETURN_JOB,
     RESTORE: RESTORE_JOB,
     ADD: ETCD_JOB,
     START: START_JOB,
@@ -119,7 +121,7 @@ class EtcdRestore(Phase):
     needs_texts = False
     acts_in_maintenance = True
     acts_on_leaving_hosts = True
-    exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURNED, RESTORE_JOB, START_JOB, RESUME_JOB})
+    exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURN_JOB, RESTORE_JOB, START_JOB, RESUME_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Another request takes the place of a running restore once it can begin: the first snapshot may be lost."""
@@ -279,7 +281,7 @@ def _join(view: ClusterView, source: HostView) -> PhasePlan:
         where, subject = (host.name, "") if kind is START else (source.name, host.name)
         actions.append(_action(view, kind, where, "it is no member of the restored etcd", waiting_for, subject))
     if not actions:
-        actions.append(_action(view, END, "", "all members have joined", "" if view.cluster.reachable else API_SERVER))
+        actions.append(_action(view, END, "", "all members have joined", "" if view.cluster.reachable else REACHABLE_API_SERVER))
     return PhasePlan(tuple(actions), done=total - len(steps), total=total)
 
 

@@ -9,24 +9,26 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
+from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
+from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.ops import Job, TakeSnapshot
 from sealcluster.core.plan import Action, PhasePlan, Problem, action_key
 from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import StateRecord
-from sealcluster.core.updates import KUBEADM_UPGRADE
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.etcd_restore import parse_request, snapshot_of
 from sealcluster.rules.etcd_snapshots import (
+    BEFORE_UPDATE_JOB,
     DAY,
     KEYS_JOB,
     REQUESTED_JOB,
     SCHEDULED_JOB,
     SNAPSHOT_JOBS,
     TAKE,
-    UPDATE_JOB,
     after_new_keys,
     before_update,
     healthy,
@@ -70,13 +72,15 @@ class EtcdSnapshots(Phase):
 
     def _unhealthy(self, name: str) -> Problem:
         text = f"taking a snapshot of etcd on {name}: its member is not healthy"
-        return Problem("SnapshotFailed", text, name, self.name, "SealCluster takes it once the member is healthy", False, housekeeping=True)
+        return Problem(
+            Reason.SNAPSHOT_FAILED, text, name, self.name, "SealCluster takes it once the member is healthy", False, housekeeping=True
+        )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Take the snapshot and prove it."""
         if open_request(view, view.hosts[action.host]):
             await context.executor.update_state(lambda state: _with_request(view, state))
-        await context.executor.run(action.host, _job(view, view.hosts[action.host]), reason="SnapshotFailed")
+        await context.executor.run(action.host, _job(view, view.hosts[action.host]), reason=Reason.SNAPSHOT_FAILED)
 
 
 def _with_request(view: ClusterView, state: StateRecord) -> StateRecord:
@@ -102,7 +106,7 @@ def _version(view: ClusterView) -> str:
 def _spared(view: ClusterView, host: HostView) -> tuple[int, ...]:
     """The newest snapshot from before each upgrade of the last days: the control plane can return to it."""
     assert host.facts is not None
-    upgrades = ((h, h.facts.journal.get(KUBEADM_UPGRADE)) for h in view.joined_control_plane if h.facts is not None)
+    upgrades = ((h, h.facts.journal.get(UPGRADE_JOB)) for h in view.joined_control_plane if h.facts is not None)
     if not (
         view.updates.outdated or view.updates.ahead or any(entry and view.clock_of(h) - entry.time < WAY_BACK for h, entry in upgrades)
     ):
@@ -129,4 +133,4 @@ def _job(view: ClusterView, host: HostView) -> Job:
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := after_new_keys(view, host):
         return Job(KEYS_JOB, keys, op, TIMEOUT)
-    return Job(UPDATE_JOB, update, op, TIMEOUT) if update else Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)
+    return Job(BEFORE_UPDATE_JOB, update, op, TIMEOUT) if update else Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)

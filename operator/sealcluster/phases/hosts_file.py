@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
+from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Job, WriteHosts
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import CLAIMED, ClusterView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 
@@ -29,7 +30,7 @@ class HostsFile(Phase):
         done = 0
         hosts = (*view.desired, *view.to_be_replaced)
         for host in hosts:
-            if host.facts is None or not host.done(CLAIMED) or not entries_known(view, host):
+            if host.facts is None or not host.done(CLAIM_JOB) or not entries_known(view, host):
                 continue
             if hosts_file_written(view, host):
                 done += 1

@@ -14,22 +14,24 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
 from sealcluster.core.errors import TransientError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import InitRecord, StateRecord
-from sealcluster.core.view import JOINED, RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.hosts_file import hosts_file_written
-from sealcluster.rules.init_control_plane import INIT_JOB, init_digest, rootfs_digests, static_files
+from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, static_files
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
-INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
+KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
 RESET = ActionType("reset", "clean up after the failed attempt", Stops.NOTHING)
 
@@ -50,7 +52,7 @@ class InitControlPlane(Phase):
         """Initialise, record or reset, as the host's journal and the state record together require."""
         if view.initialized:
             return PhasePlan(done=1, total=1)
-        outlived = next((h for h in view.hosts.values() if view.outlived(h)), None)
+        outlived = next((h for h in view.hosts.values() if view.belongs_to_lost_control_plane(h)), None)
         if outlived is not None:
             return PhasePlan(problems=(_not_lost(outlived),), total=1)
         existing = next((h for h in view.hosts.values() if ours(view, h) and _created_here(view, h)), None)
@@ -59,7 +61,7 @@ class InitControlPlane(Phase):
         host = view.init_host
         if host is None or host.facts is None:
             return PhasePlan(
-                (Action(self.name, INIT, why="the cluster does not exist", waiting_for="a reachable control-plane host"),), total=1
+                (Action(self.name, KUBEADM_INIT, why="the cluster does not exist", waiting_for="a reachable control-plane host"),), total=1
             )
         record = view.state.init
         tried = host.facts.journal.get(INIT_JOB)
@@ -73,11 +75,16 @@ class InitControlPlane(Phase):
         if record.attempt and started and not running and not host.done(RESET_JOB, this):
             return self._one(
                 Action(
-                    self.name, RESET, host.name, "kubeadm init failed or was interrupted", job=RESET_JOB, undoes=self.key(host.name, INIT)
+                    self.name,
+                    RESET,
+                    host.name,
+                    "kubeadm init failed or was interrupted",
+                    job=RESET_JOB,
+                    undoes=self.key(host.name, KUBEADM_INIT),
                 )
             )
         waiting_for = "" if running else self._waiting_for(view, host)
-        return self._one(Action(self.name, INIT, host.name, "the cluster does not exist", waiting_for, job=INIT_JOB))
+        return self._one(Action(self.name, KUBEADM_INIT, host.name, "the cluster does not exist", waiting_for, job=INIT_JOB))
 
     @staticmethod
     def _one(action: Action) -> PhasePlan:
@@ -100,7 +107,7 @@ class InitControlPlane(Phase):
             await self._state_store(context, view, host)
         elif action.type is RESET:
             this = init_digest(view.state.cluster_id, view.state.init.attempt)
-            await context.executor.run(host.name, Job(RESET_JOB, this, KubeadmReset(), timeout=300), reason="KubeadmInitFailed")
+            await context.executor.run(host.name, Job(RESET_JOB, this, KubeadmReset(), timeout=300), reason=Reason.KUBEADM_INIT_FAILED)
         else:
             await self._init(context, view, host)
 
@@ -119,7 +126,9 @@ class InitControlPlane(Phase):
 
             def count(state: StateRecord) -> StateRecord:
                 if state.init.initialized or state.init.attempt != attempt - 1:
-                    raise TransientError("initialising the control plane: another attempt was recorded meanwhile", reason="StateConflict")
+                    raise TransientError(
+                        "initialising the control plane: another attempt was recorded meanwhile", reason=Reason.STATE_CONFLICT
+                    )
                 return replace(
                     state,
                     init=InitRecord(attempt, host.name),
@@ -148,13 +157,13 @@ class InitControlPlane(Phase):
             member=(host.name, f"https://{host.node_ip}:2380"),
             version=view.version,
         )
-        await context.executor.run(host.name, Job(INIT_JOB, this, op, timeout=900), reason="KubeadmInitFailed")
+        await context.executor.run(host.name, Job(INIT_JOB, this, op, timeout=900), reason=Reason.KUBEADM_INIT_FAILED)
 
     async def _state_store(self, context: Context, view: ClusterView, host: HostView) -> None:
         etcd = host.facts.etcd if host.facts else None
         if etcd is None or not etcd.cluster_id:
             raise TransientError(
-                "reading the new cluster's etcd id: etcd does not answer yet", host=host.name, step=INIT_JOB, reason="EtcdUnhealthy"
+                "reading the new cluster's etcd id: etcd does not answer yet", host=host.name, step=INIT_JOB, reason=Reason.ETCD_UNHEALTHY
             )
 
         def done(state: StateRecord) -> StateRecord:
@@ -170,12 +179,12 @@ def _created_here(view: ClusterView, host: HostView) -> bool:
     """True if this cluster was created on a host of ours although the state record knows of no such init."""
     entry = host.facts.journal.get(INIT_JOB) if host.facts is not None else None
     known = {init_digest(view.state.cluster_id, attempt) for attempt in range(view.state.init.attempt + 1)}
-    return host.done(JOINED) or (entry is not None and entry.state in ("started", "done") and entry.digest not in known)
+    return host.done(JOIN_JOB) or (entry is not None and entry.state in ("started", "done") and entry.digest not in known)
 
 
 def _not_lost(host: HostView) -> Problem:
     return Problem(
-        "RestoreFailed",
+        Reason.RESTORE_FAILED,
         f"building the control plane again from a backup: {host.name} still belongs to the old one, and its etcd may go on with the old data",
         host.name,
         InitControlPlane.name,
@@ -186,7 +195,7 @@ def _not_lost(host: HostView) -> Problem:
 
 def _record_too_old(view: ClusterView, host: HostView) -> Problem:
     return Problem(
-        "StateUnreadable",
+        Reason.STATE_UNREADABLE,
         f"{host.name} is already part of this cluster, but the state record {view.name}-state does not say so: the record is older than the cluster",
         host.name,
         InitControlPlane.name,

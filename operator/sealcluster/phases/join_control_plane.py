@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
-from sealcluster.core.view import CLAIMED, RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, etcd_lock, remove_member
 from sealcluster.phases.steps.join import RESET, join, reset
@@ -17,12 +19,13 @@ from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import ETCD_JOB, PATIENCE, REMOVE_MEMBER, dead_members, give_up, member_of
 from sealcluster.rules.join import must_reset, waiting_for_cluster
-from sealcluster.rules.names import API_SERVER, CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOB, JOIN_JOBS, running_job
+from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
 JOIN = ActionType("join", "join the control plane", Stops.NOTHING)
 DROP = ActionType("drop", "remove the stale etcd member of {subject}", Stops.MEMBER)
+WHY = "it is not part of the control plane"
 
 
 class JoinControlPlane(Phase):
@@ -42,20 +45,20 @@ class JoinControlPlane(Phase):
         total = len(view.control_plane)
         joined = [h for h in view.control_plane if view.joined(h)]
         missing = [h for h in view.control_plane if not view.joined(h) and h.name != (view.state.init.host if not view.initialized else "")]
-        why = "it is not part of the control plane"
+        claimed = [h for h in missing if h.done(CLAIM_JOB)]
         if not view.initialized:
-            early = tuple(Action(self.name, JOIN, h.name, why, "kubeadm init") for h in missing if h.done(CLAIMED))
-            return PhasePlan(early, done=len(joined), total=total)
-        actions = []
-        problems: list[Problem] = []
-        first = next((h.name for h in missing if self._joining(view, h)), "")
+            return PhasePlan(tuple(Action(self.name, JOIN, h.name, WHY, "kubeadm init") for h in claimed), done=len(joined), total=total)
+        candidates = [h for h in claimed if not h.maintenance]
+        joining = [h for h in missing if self._joining(view, h)]
+        problems = (problem for host in candidates if host not in joining for problem in self._refused(view, host))
+        actions = self._in_turn(view, candidates, joining[0].name if joining else "")
+        return PhasePlan(tuple(actions), tuple(problems), done=len(joined), total=total)
+
+    def _in_turn(self, view: ClusterView, hosts: Sequence[HostView], first: str) -> Iterator[Action]:
+        """Yield each host's next action. etcd takes one change of its members at a time. `first`: the host that is joining."""
         holder = unreachable_holder(view)
         removing = next((h.name for h in view.hosts.values() if running_job(h, ETCD_JOB) or self._is_removed(view, h)), "")
-        for host in missing:
-            if host.facts is None or not host.done(CLAIMED) or host.maintenance:
-                continue
-            if not self._joining(view, host):
-                problems += self._refused(view, host)
+        for host in hosts:
             kind, waiting_for = self._next(view, host)
             watch = (host.name, *(h.name for h in view.joined_control_plane))
             if not waiting_for and kind is not RESET:
@@ -67,8 +70,7 @@ class JoinControlPlane(Phase):
                     waiting_for, watch = f"the etcd change on {removing}", (removing,)
                 elif not self._backing_off(view, host):
                     first = host.name
-            actions.append(self._action(view, host, kind, why, waiting_for, watch))
-        return PhasePlan(tuple(actions), tuple(problems), done=len(joined), total=total)
+            yield self._action(view, host, kind, WHY, waiting_for, watch)
 
     @staticmethod
     def _is_removed(view: ClusterView, host: HostView) -> bool:
@@ -84,7 +86,7 @@ class JoinControlPlane(Phase):
             member = member_of(view, other) if other.failures >= PATIENCE and view.down(other) else None
             if refusal and member is not None and etcd.learners in ((), (member,)):
                 text = f"{host.name} cannot join the control plane while {other.name} is down: waiting for {refusal}"
-                return (Problem("QuorumAtRisk", text, host.name, self.name, give_up(view, other)),)
+                return (Problem(Reason.QUORUM_AT_RISK, text, host.name, self.name, give_up(view, other)),)
         return ()
 
     def _action(self, view: ClusterView, host: HostView, kind: ActionType, why: str, waiting_for: str, watch: tuple[str, ...]) -> Action:
@@ -116,7 +118,7 @@ class JoinControlPlane(Phase):
         if dead:
             return JOIN, f"the removal of the etcd member of {dead[0].name}"
         if member_of(view, host) is not None:
-            return DROP, "" if view.leader else API_SERVER
+            return DROP, "" if view.leader else REACHABLE_API_SERVER
         if any(a.type is REMOVE_MEMBER for a in view.running.values()):
             return JOIN, "another etcd change"
         if change := waiting_for_cluster(view, host):
@@ -128,7 +130,7 @@ class JoinControlPlane(Phase):
         if not pulled_or_failed(view, host):
             return JOIN, "its container images"
         if view.leader is None:
-            return JOIN, API_SERVER
+            return JOIN, REACHABLE_API_SERVER
         if closed_ports(view, host):
             return JOIN, CLOSED_PORTS
         return JOIN, reason_not_to_add(etcd_state(view))
@@ -142,7 +144,7 @@ class JoinControlPlane(Phase):
         member = member_of(view, host)
         if member is None or member.learner:
             return RESET, ""
-        return DROP, reason_not_to_remove(etcd, member.name) or ("" if view.leader else API_SERVER)
+        return DROP, reason_not_to_remove(etcd, member.name) or ("" if view.leader else REACHABLE_API_SERVER)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Clean up, remove a stale member, or join."""

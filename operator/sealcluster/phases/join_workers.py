@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from sealcluster.api.status import HostState
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import CLAIMED, RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.join import RESET, join, reset
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.join import must_reset, waiting_for_cluster
-from sealcluster.rules.names import API_SERVER, CLOSED_PORTS, JOIN_JOB, JOIN_JOBS, running_job
+from sealcluster.rules.names import CLOSED_PORTS, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
@@ -34,7 +36,7 @@ class JoinWorkers(Phase):
         for host in view.workers:
             if view.joined(host):
                 done += 1
-            elif host.facts is not None and host.done(CLAIMED):
+            elif host.facts is not None and host.done(CLAIM_JOB):
                 why = "it is not part of the cluster"
                 if must_reset(host):
                     actions.append(Action(self.name, RESET, host.name, why, job=RESET_JOB, undoes=self.key(host.name, JOIN)))
@@ -49,7 +51,7 @@ class JoinWorkers(Phase):
         if running_job(host, JOIN_JOB):
             return ""
         if not view.initialized or view.leader is None:
-            return API_SERVER
+            return REACHABLE_API_SERVER
         if change := waiting_for_cluster(view, host):
             return change
         if not bootstrapped(view, host):

@@ -7,7 +7,7 @@ from sealcluster.core.renewal import is_due, wrong_clock
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.kubeadm_inputs import certificate_policy
-from sealcluster.rules.names import API_SERVER
+from sealcluster.rules.names import REACHABLE_API_SERVER
 
 WRITE = ActionType("write", "write the kubeconfig", Stops.NOTHING)
 
@@ -30,7 +30,7 @@ class Kubeconfig(Phase):
         due = is_due(view, view.kubeconfig_renewal) and not wrong_clock(view)
         if view.kubeconfig and ((good and not due) or view.leader is None):
             return PhasePlan(done=1, total=1)
-        waiting_for = "" if view.leader is not None else API_SERVER
+        waiting_for = "" if view.leader is not None else REACHABLE_API_SERVER
         why = "two thirds of its certificate's life have passed" if view.kubeconfig_renewal else "the certificate authorities were replaced"
         if not good:
             why = "it is missing, or its API server does not answer or was replaced"

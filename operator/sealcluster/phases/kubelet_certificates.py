@@ -10,12 +10,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import certificates, in_use, rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import ServingRequest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.renewal import wrong_clock
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import renew_kubelet
 from sealcluster.rules.certificates import KUBELET_TRUST_JOB, kubelet_expired, kubelet_fell_back, successor_digest
@@ -66,7 +68,7 @@ class KubeletCertificates(Phase):
     def _foreign(self, host: HostView, request: ServingRequest) -> Problem:
         names = ", ".join(sorted(request.names)[:5]) or "something else than its own names"
         return Problem(
-            "CertificateFailed",
+            Reason.CERTIFICATE_FAILED,
             f"{host.name}: its kubelet asks for a serving certificate for {names}, but the host is on record as {host.name}, {host.node_ip}",
             host.name,
             self.name,

@@ -11,14 +11,15 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import ConnectKubelet, Job, WriteBalancer
+from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.rules.conversion import prepared
 from sealcluster.rules.load_balancer import (
     EXTERNAL,
-    MANIFESTS,
     balancer,
     balancer_answers,
     balancer_files,

@@ -7,13 +7,14 @@ what they have missed, and uncordons them.
 from __future__ import annotations
 
 from sealcluster.api.status import HostState
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import MAINTENANCE
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
-from sealcluster.rules.disruption import away, no_place, reason_not_to_disrupt, set_aside
-from sealcluster.rules.names import API_SERVER
+from sealcluster.rules.disruption import reason_not_to_disrupt, reason_not_to_drain, set_aside, unavailable_hosts
+from sealcluster.rules.names import REACHABLE_API_SERVER
 
 DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
 
@@ -32,10 +33,10 @@ class Maintenance(Phase):
         """Hosts in maintenance that are not drained yet."""
         aside = [view.hosts[name] for name in set_aside(view)]
         left = [h for h in aside if view.node(h) is not None and not _drained(view, h)]
-        busy = away(view)
+        busy = unavailable_hosts(view)
         actions = []
         for host in left:
-            waiting_for = _waiting_for(view, host) or no_place(view, host, busy)
+            waiting_for = _waiting_for(view, host) or reason_not_to_drain(view, host, busy)
             if not waiting_for:
                 busy[host.name] = None
             actions.append(Action(self.name, DRAIN, host.name, "it is set aside for maintenance", waiting_for, drains=True))
@@ -57,5 +58,5 @@ def _drained(view: ClusterView, host: HostView) -> bool:
 
 def _waiting_for(view: ClusterView, host: HostView) -> str:
     if view.leader is None or not view.cluster.reachable:
-        return API_SERVER
+        return REACHABLE_API_SERVER
     return reason_not_to_disrupt(view, host, DRAIN.stops)

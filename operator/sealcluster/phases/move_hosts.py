@@ -15,17 +15,18 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job, MoveHost, RedirectPeers, RestartHostPods
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.rules.etcd_restore import members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of, ours
-from sealcluster.rules.names import API_SERVER, running_job
+from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import MOVE_JOB, address_problems, at_rest, moved_from, must_move, redirects
 
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
@@ -34,8 +35,10 @@ UNDO_REDIRECT = ActionType("undo-redirect", "remove etcd's redirects", Stops.NOT
 UPDATE_MEMBER = ActionType("update-member", "tell etcd the new address of {subject}", Stops.NOTHING)
 FINISH = ActionType("finish", "restart the pods in the host's network", Stops.PODS)
 
-REDIRECT_JOB, PODS_JOB = "redirect-peers", "restart-host-pods"
-PEER_PORT, WAITING_PORT = 2380, 2382
+REDIRECT_JOB = "redirect-peers"
+PODS_JOB = "restart-host-pods"
+PEER_PORT = 2380
+WAITING_PORT = 2382
 """Members that take each other's addresses cannot change one by one, because no two may have the same URL. So one waits at the second port."""
 
 
@@ -94,7 +97,7 @@ def _moves(view: ClusterView, waiting: list[HostView], moved: list[HostView]) ->
     for host in sorted(waiting, key=lambda h: (not moved_from(h), not _cut_off(view, h), not h.is_control_plane)):
         waiting_for = _preparation(view, host)
         if not waiting_for and not _cut_off(view, host) and not moved_from(host):
-            waiting_for = f"{ahead[0]} to move" if ahead else "" if view.cluster.reachable else API_SERVER
+            waiting_for = f"{ahead[0]} to move" if ahead else "" if view.cluster.reachable else REACHABLE_API_SERVER
         if not view.failing(host):
             ahead.append(host.name)
         target = ", ".join(view.wanted_ips(host))

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from sealcluster.core.facts import NodeFacts
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 

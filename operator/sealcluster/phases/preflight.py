@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, PhasePlan, Problem
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.preflight import CLUSTER, excluded, preflight
 
@@ -21,7 +23,7 @@ class Preflight(Phase):
         for check in checks:
             concerned = view.desired if check.scope == CLUSTER or check.host not in view.hosts else (view.hosts[check.host],)
             joining = not all(view.joined(h) for h in concerned)
-            if joining or check.reason in ("HostOfAnotherCluster", "HostIdentityChanged"):
+            if joining or check.reason in (Reason.HOST_OF_ANOTHER_CLUSTER, Reason.HOST_IDENTITY_CHANGED):
                 problems.append(
                     Problem(
                         reason=check.reason,
@@ -40,7 +42,7 @@ class Preflight(Phase):
 
     def _duplicate(self, host: HostView, other: HostView) -> Problem:
         text = f"{host.name}: the machine at {host.address} is already host {other.name}"
-        return Problem("DuplicateMachineID", text, host.name, self.name, excludes=True)
+        return Problem(Reason.DUPLICATE_MACHINE_ID, text, host.name, self.name, excludes=True)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Never called: preflight changes nothing."""

@@ -67,7 +67,9 @@ class PullContainerImages(Phase):
             images = filter(view.is_pod_network, view.images_for(host))
             network = (f"{registry}/{name}:{tag}" for image in images for name, tag in image.registry.tags())
             op = replace(op, layers=common_layers(view, host), optional=tuple(network))
-        await context.executor.run(host.name, Job(PULL_JOB, pull_digest(view, host), op, timeout=1200), reason="ContainerImagePullFailed")
+        await context.executor.run(
+            host.name, Job(PULL_JOB, pull_digest(view, host), op, timeout=1200), reason=Reason.CONTAINER_IMAGE_PULL_FAILED
+        )
 
 
 def _moved_tags(view: ClusterView) -> dict[str, str]:

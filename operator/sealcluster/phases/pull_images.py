@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.view import ARCHITECTURES, ClusterView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.names import PULL_IMAGES
 
 PULL = ActionType("pull", "pull images for {subject}", Stops.NOTHING)
 
 
-class PullImages(Phase):
+class PullClusterImages(Phase):
     """Hosts are changed only after all images were found and checked."""
 
     name = PULL_IMAGES
@@ -36,4 +37,4 @@ class PullImages(Phase):
 
 def pull_action(arch: str) -> Action:
     """Pull the images for one architecture."""
-    return Action(PullImages.name, PULL, why="they are not in the content store", subject=arch)
+    return Action(PullClusterImages.name, PULL, why="they are not in the content store", subject=arch)

@@ -15,16 +15,18 @@ from dataclasses import dataclass, replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.ops import Job, LeaveControlPlane
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import INITIALIZED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
-from sealcluster.rules.disruption import away, cordoned, max_unavailable, no_place, set_aside
+from sealcluster.rules.disruption import cordoned, max_unavailable, reason_not_to_drain, set_aside, unavailable_hosts
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
     CLEAN_JOB,
@@ -40,7 +42,7 @@ from sealcluster.rules.host_removal import (
     released,
 )
 from sealcluster.rules.init_control_plane import init_digest
-from sealcluster.rules.names import API_SERVER, JOIN_CONTROL_PLANE, running_job
+from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import Guard, no_longer_used, reason_to_stay, replacement_joined
 
 BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
@@ -51,8 +53,10 @@ CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
 DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
 RELEASE = ActionType("release", "release the host", Stops.PODS)
 
-NODE_MISSING, NODE_MISSING_FOR = 3, 180.0
-"""Observations, and seconds, without its Node after which a host leaves and joins again. A kubelet that is just starting registers it earlier."""
+NODE_MISSING = 3
+"""Observations without its Node after which a host leaves and joins again."""
+NODE_MISSING_FOR = 180.0
+"""Seconds that must pass too. A kubelet that is just starting registers its Node earlier."""
 NODE_REGISTERED_WITHIN = 20.0
 """Seconds after which a missing Node counts as deleted. From v1.34, `kubeadm join` ends before kubelet has registered the Node."""
 
@@ -84,7 +88,7 @@ class RemoveHosts(Phase):
         """The next step of each leaving host. etcd members are removed one at a time."""
         actions: list[Action] = []
         problems: list[Problem] = []
-        busy = away(view, *set_aside(view))
+        busy = unavailable_hosts(view, *set_aside(view))
         for host in view.leaving:
             gone = out_of_reach(host) and acknowledged(view, host)
             if out_of_reach(host) and not gone:
@@ -98,7 +102,7 @@ class RemoveHosts(Phase):
                 continue
             waiting_for = step.waiting_for
             if step.kind in (BEGIN, CORDON, DRAIN) and not waiting_for and view.node(host) is not None and not gone:
-                waiting_for = no_place(view, host, busy)
+                waiting_for = reason_not_to_drain(view, host, busy)
                 busy |= {} if waiting_for else {host.name: None}
             if step.kind is REMOVE_MEMBER and not waiting_for:
                 waiting_for = self._etcd_busy(view, host, actions, step.on)
@@ -115,8 +119,7 @@ class RemoveHosts(Phase):
                     job=CLEAN_JOB if step.kind is CLEAN else "",
                 )
             )
-        deleted = [h for h in view.desired if (_without_node(h) or h.node_replaced) and view.joined(h)]
-        deleted = [] if view.adopted else deleted  # they could not join again
+        deleted = _deleted_nodes(view)
         if deleted:
             self._rejoin(view, deleted, actions, problems)
         return PhasePlan(tuple(actions), tuple(problems), done=0, total=len(view.leaving) + len(deleted))
@@ -132,16 +135,16 @@ class RemoveHosts(Phase):
 
     def _rejoin(self, view: ClusterView, deleted: list[HostView], actions: list[Action], problems: list[Problem]) -> None:
         """Hosts whose Node was deleted: control-plane hosts one at a time, workers as many as may be unavailable."""
-        away = [h for h in view.hosts.values() if h.spec is not None and (h.leaving or not view.joined(h))]
-        control_plane = [h.name for h in away if h.is_control_plane]
-        workers = [h.name for h in away if not h.is_control_plane and not view.failing(h)]
+        unavailable_hosts = [h for h in view.hosts.values() if h.spec is not None and (h.leaving or not view.joined(h))]
+        control_plane = [h.name for h in unavailable_hosts if h.is_control_plane]
+        workers = [h.name for h in unavailable_hosts if not h.is_control_plane and not view.failing(h)]
         for host in deleted:
             refusal = reason_not_to_remove(etcd_state(view), host.name) if host.is_control_plane else ""
             if refusal:
                 problems.append(self._cannot_rejoin(view, host, refusal))
                 continue
             text = f"the Node of {host.name} was deleted; the host leaves the cluster and joins it again"
-            problems.append(Problem("NodesNotReady", text, host.name, self.name, "no action needed", terminal=False))
+            problems.append(Problem(Reason.NODES_NOT_READY, text, host.name, self.name, "no action needed", terminal=False))
             if not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR:
                 continue
             busy, limit = (control_plane, 1) if host.is_control_plane else (workers, max(1, max_unavailable(view)))
@@ -226,9 +229,9 @@ class RemoveHosts(Phase):
         record = view.state.init
         if view.initialized or record.host != host.name:
             return ""
-        if running_job(host, INITIALIZED):
+        if running_job(host, INIT_JOB):
             return "kubeadm init to end"
-        return "the new cluster to be recorded" if host.done(INITIALIZED, init_digest(view.state.cluster_id, record.attempt)) else ""
+        return "the new cluster to be recorded" if host.done(INIT_JOB, init_digest(view.state.cluster_id, record.attempt)) else ""
 
     @staticmethod
     def _remove_member(view: ClusterView) -> Step:
@@ -241,7 +244,7 @@ class RemoveHosts(Phase):
         if not view.initialized:
             return ""
         if view.leader is None or not view.cluster.reachable:
-            return API_SERVER
+            return REACHABLE_API_SERVER
         return "etcd to answer" if host.was_control_plane and not etcd_state(view).voters else ""
 
     def _quorum_at_risk(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
@@ -250,7 +253,7 @@ class RemoveHosts(Phase):
         unhealthy = [view.hosts.get(m.name) for m in etcd.voters if m.name not in etcd.healthy]
         rebooting = bool(unhealthy) and all(h is not None and h.failures < PATIENCE for h in unhealthy)
         remedy = "add or repair a control-plane host first"
-        return Problem("QuorumAtRisk", refusal, host.name, self.name, remedy, terminal=not rebooting)
+        return Problem(Reason.QUORUM_AT_RISK, refusal, host.name, self.name, remedy, terminal=not rebooting)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """One step."""
@@ -283,6 +286,13 @@ class RemoveHosts(Phase):
         """All members of etcd see the removal of one."""
         others = view().joined_control_plane if action.type is REMOVE_MEMBER else ()
         return {action.host, action.subject or action.host, *(h.name for h in others)}
+
+
+def _deleted_nodes(view: ClusterView) -> list[HostView]:
+    """Joined hosts that must join again because their Node was deleted. Those of an adopted cluster could not."""
+    if view.adopted:
+        return []
+    return [h for h in view.desired if (_without_node(h) or h.node_replaced) and view.joined(h)]
 
 
 def _without_node(host: HostView) -> bool:

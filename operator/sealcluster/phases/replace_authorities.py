@@ -15,12 +15,13 @@ from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_AN
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import certificates, in_use, rotating, without_former
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, TrustAuthorities
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import UNLESS_RUNNING, with_served
 from sealcluster.core.state import RotationRecord, StateRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import REQUEST_JOB, renew_kubelet
 from sealcluster.rules.certificates import (
@@ -28,8 +29,8 @@ from sealcluster.rules.certificates import (
     RESTART_TIMEOUT,
     TRUST_JOB,
     authority_files,
-    distrustful,
     expires_soon,
+    hosts_with_old_authorities,
     kubelet_fell_back,
     restart_digest,
     retiring,
@@ -47,7 +48,7 @@ RENEW = ActionType("renew", "renew the kubelet's certificates", Stops.NOTHING)
 RETIRE = ActionType("retire", "drop the former certificate authorities", Stops.NOTHING)
 TRUST = ActionType("trust", "change to the new certificate authorities", Stops.ETCD)
 
-MAINTENANCE = "its maintenance to end"
+END_OF_MAINTENANCE = "its maintenance to end"
 
 
 class ReplaceAuthorities(Phase):
@@ -65,15 +66,15 @@ class ReplaceAuthorities(Phase):
         if view.pki is None or not view.initialized:
             return PhasePlan()
         rotation, request = view.state.rotation, requested(view, ROTATE_AUTHORITIES_ANNOTATION)
-        if request.endswith(UNLESS_RUNNING) and (rotation.running or rotating(view.pki) or distrustful(view)):
+        if request.endswith(UNLESS_RUNNING) and (rotation.running or rotating(view.pki) or hosts_with_old_authorities(view)):
             return PhasePlan((Action(self.name, CONTINUE, why=f"{request} was requested"),), total=1)
         if rotating(view.pki):
             return self._renew(view, view.pki) if rotation.running else PhasePlan((self._retire(view),), total=1)
-        distrusting = distrustful(view)
+        distrusting = hosts_with_old_authorities(view)
         if distrusting:
             return self._trust(view, distrusting)
         if rotation.running or request:
-            return PhasePlan((Action(self.name, CREATE, why="it was requested", waiting_for=view.unhealthy),), total=1)
+            return PhasePlan((Action(self.name, CREATE, why="it was requested", waiting_for=view.first_unhealthy),), total=1)
         return PhasePlan()
 
     def _retire(self, view: ClusterView) -> Action:
@@ -110,7 +111,7 @@ class ReplaceAuthorities(Phase):
             running = self.key(host.name, RENEW) in view.running_keys
             waiting_for = ""
             if host.maintenance:
-                waiting_for = MAINTENANCE
+                waiting_for = END_OF_MAINTENANCE
             elif host.facts is None:
                 waiting_for = "it to answer"
             elif old:
@@ -156,7 +157,7 @@ class ReplaceAuthorities(Phase):
         else:
             op = TrustAuthorities(authority_files(pki), in_use(pki.ca)[0])
             await executor.run(
-                action.host, Job(TRUST_JOB, digest(in_use(pki.ca)[0]), op, timeout=RESTART_TIMEOUT), reason="CertificateFailed"
+                action.host, Job(TRUST_JOB, digest(in_use(pki.ca)[0]), op, timeout=RESTART_TIMEOUT), reason=Reason.CERTIFICATE_FAILED
             )
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
@@ -167,7 +168,7 @@ class ReplaceAuthorities(Phase):
 def _reason_not_to_change(view: ClusterView, host: HostView) -> str:
     """What the change of a control-plane host waits for. Its certificates are renewed only afterwards."""
     if host.maintenance:
-        return MAINTENANCE
+        return END_OF_MAINTENANCE
     if kubelet := next((h.name for h in view.desired if kubelet_fell_back(view, h) and not view.failing(h)), ""):
         return f"the kubelet's certificates on {kubelet}"
     if expires_soon(view, host):

@@ -11,11 +11,12 @@ from dataclasses import replace
 
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_served
 from sealcluster.core.state import EncryptionRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.pki.encryption import key_names, with_first_key, with_key
@@ -54,7 +55,7 @@ class ReplaceEncryptionKey(Phase):
             actions = () if record.key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why)
             return PhasePlan(actions, (self._problem(why, remedy),))
         if record.key not in names:
-            return self._step(0, ADD, "it was requested", view.unhealthy)
+            return self._step(0, ADD, "it was requested", view.first_unhealthy)
         waiting_for = next((f"the API server on {h.name} to load the keys" for h in view.joined_control_plane if not _loaded(view, h)), "")
         if names[0] != record.key:
             joining = next((f"{h.name} to join" for h in view.control_plane if may_be_joining(view, h)), "")

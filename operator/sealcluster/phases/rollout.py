@@ -12,42 +12,40 @@ of etcd, which a person has to ask for.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
+from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, ROOTFS_FILES_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.ops import Guest, Job, KubeadmConfigure, PatchEtcd, PutFiles, ReconnectClients
+from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.state import MAINTENANCE, StateRecord
-from sealcluster.core.updates import ETCD_PATCH, FILES, SETTINGS, UPDATE
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.state import MAINTENANCE
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
-from sealcluster.rules.bootstrap import INIT, INIT_CRI, script_job
+from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import cordoned, third_member
 from sealcluster.rules.distribute_rootfs import rootfs_ready
-from sealcluster.rules.drift_repair import COPIES, MANIFESTS, edited_manifests
+from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd_versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address
-from sealcluster.rules.init_control_plane import rootfs_digests
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs, patches
 from sealcluster.rules.kubernetes_versions import (
-    UPGRADE_JOB,
     needs_kubeadm,
     next_intermediate,
-    reached_version,
     reason_not_to_return,
     stages,
     upgrade_interrupted,
     versions_ahead,
 )
-from sealcluster.rules.names import API_SERVER, CONTROL_PLANE_TAINTS, running_job
+from sealcluster.rules.names import CONTROL_PLANE_TAINTS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
@@ -62,6 +60,7 @@ from sealcluster.rules.rollout_progress import (
     update_begun,
     waits_for_update,
 )
+from sealcluster.rules.rollout_record import with_updates_recorded
 from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, update_order
 from sealcluster.rules.what_ran import must_return
 
@@ -78,13 +77,13 @@ UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING)
 RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING)
 
 BEGUN = "its update has begun"
-RESTART_JOB = "restart-kube-proxy"
-KUBE_PROXY = ("spec.kubeadm.kubeProxy", "spec.network.proxyMode")
+RESTART_PROXY_JOB = "restart-kube-proxy"
+KUBE_PROXY_SETTINGS = ("spec.kubeadm.kubeProxy", "spec.network.proxyMode")
 """Settings that only kube-proxy reads."""
 _FAILURES = {
     RECONNECT_JOB: Reason.HOST_CHANGE_FAILED,
-    ETCD_PATCH: Reason.KUBEADM_UPGRADE_FAILED,
-    SETTINGS: Reason.SETTINGS_FAILED,
+    ETCD_PATCH_JOB: Reason.KUBEADM_UPGRADE_FAILED,
+    SETTINGS_JOB: Reason.SETTINGS_FAILED,
     TASK_JOB: Reason.TASK_FAILED,
     REBOOT_JOB: Reason.REBOOT_FAILED,
 }
@@ -101,19 +100,18 @@ class Rollout(Phase):
     host_state = HostState.UPDATING
     stall_reason = Reason.NODES_NOT_READY
     changes_nodes = True
-    exclusive_jobs = frozenset({ETCD_PATCH, UPGRADE_JOB, SETTINGS, TASK_JOB, REBOOT_JOB})
+    exclusive_jobs = frozenset({ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, TASK_JOB, REBOOT_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """The next step of each host whose update has begun, then the hosts that wait for theirs."""
-        joined = [h for h in view.desired if view.joined(h) and h.facts is not None and not h.maintenance]
+        joined = _reachable(view)
         if not view.initialized or (view.spec.images and not view.images):
             return PhasePlan(total=len(joined))
         waiting = sorted((h for h in joined if waits_for_update(view, h)), key=lambda h: update_order(view, h))
         begun = [h for h in joined if update_begun(view, h)]
         silent = _silent_in_update(view)
-        actions = [action for host in begun if (action := self._next(view, host)) is not None]
-        actions += [Action(self.name, UNCORDON, name, BEGUN, "it to answer", watch=(name,)) for name in silent]
-        problems = [problem for check in (self._unfit_hosts, self._no_way_back, self._no_etcd_patch) for problem in check(view, waiting)]
+        actions = list(self._continue(view, begun, silent))
+        problems = self._refusals(view, waiting)
         if not problems:
             turns = Turns(view, waiting, begun, self.name)
             waiting = turns.waiting
@@ -122,10 +120,11 @@ class Rollout(Phase):
             if not begun and not silent:  # an update that has begun goes on, and that is what people wait for
                 problems += turns.awaited_decision()
                 problems += self._awaited_restore(view, waiting)
-        if _recorded(view, view.state) != view.state:
+        if with_updates_recorded(view, view.state) != view.state:
             actions.append(Action(self.name, RECORD, why="the hosts run other images or settings than on record"))
         rest = estimate(view, joined, [*begun, *waiting])
-        going = begun or any(not action.waiting_for for action in actions) or bool(rest.steps and rest.steps[0] and not problems)
+        between_steps = bool(rest.steps and rest.steps[0] and not problems)
+        going = begun or between_steps or any(not action.waiting_for for action in actions)
         return PhasePlan(
             tuple(actions),
             tuple(problems),
@@ -139,7 +138,7 @@ class Rollout(Phase):
     def _begin(self, view: ClusterView, turns: Turns) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
         for host in turns.drained_too_early:
-            waiting_for = "" if view.cluster.reachable else API_SERVER
+            waiting_for = "" if view.cluster.reachable else REACHABLE_API_SERVER
             yield Action(self.name, UNCORDON, host.name, "its update begins later", waiting_for)
         for host in turns.to_reconnect:
             yield Action(self.name, RECONNECT, host.name, "control-plane hosts are about to restart", job=RECONNECT_JOB)
@@ -147,14 +146,19 @@ class Rollout(Phase):
             why = _why(view, host)
             if tag := needed_patch(view, host):
                 why = "etcd leaves its minor version only from a late patch"
-                yield Action(self.name, PATCH_ETCD, host.name, why, waiting_for, subject=tag, job=ETCD_PATCH)
+                yield Action(self.name, PATCH_ETCD, host.name, why, waiting_for, subject=tag, job=ETCD_PATCH_JOB)
             elif (image := next_intermediate(view, host)) is not None:
                 kind = UPGRADE_CONTROL_PLANE
                 yield Action(self.name, kind, host.name, why, waiting_for, subject=image.version, job=UPGRADE_JOB)
             elif needs_drain(view, host):
                 yield Action(self.name, DRAIN, host.name, why, waiting_for, drains=True)
             else:
-                yield Action(self.name, CONFIGURE, host.name, why, waiting_for, job=SETTINGS)
+                yield Action(self.name, CONFIGURE, host.name, why, waiting_for, job=SETTINGS_JOB)
+
+    def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> list[Problem]:
+        """Why no further update may begin."""
+        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch)
+        return [problem for check in checks for problem in check(view, waiting)]
 
     def _unfit_hosts(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         for host in waiting:
@@ -166,7 +170,7 @@ class Rollout(Phase):
         if (
             (needs_settings(view, host) or needs_kubeadm(view, host))
             and not upgrade_interrupted(host)
-            and not running_job(host, ETCD_PATCH)
+            and not running_job(host, ETCD_PATCH_JOB)
         ):
             for name in edited_manifests(view, host):
                 text = f"{host.name}: kubeadm would overwrite the static pod {name}, which was edited"
@@ -220,6 +224,11 @@ class Rollout(Phase):
         yield Problem(Reason.QUORUM_AT_RISK, text, phase=self.name, remedy=remedy, cluster=True)
 
     # --- hosts whose update has begun --------------------------------------------------------------------------
+    def _continue(self, view: ClusterView, begun: Sequence[HostView], silent: Sequence[str]) -> Iterator[Action]:
+        yield from filter(None, (self._next(view, host) for host in begun))
+        for name in silent:
+            yield Action(self.name, UNCORDON, name, BEGUN, "it to answer", watch=(name,))
+
     def _next(self, view: ClusterView, host: HostView) -> Action | None:
         """None while other phases bring the new files."""
         updating = host.name in view.updates.updating
@@ -229,7 +238,7 @@ class Rollout(Phase):
             waiting_for = "" if pulled(view, host) else "its container images"
             return Action(self.name, UPGRADE, host.name, BEGUN, waiting_for, job=UPGRADE_JOB)
         if needs_settings(view, host) and settings_stored(view, host):
-            return Action(self.name, CONFIGURE, host.name, BEGUN, job=SETTINGS)
+            return Action(self.name, CONFIGURE, host.name, BEGUN, job=SETTINGS_JOB)
         if updating:
             script = _next_script(view, host)
             waiting_for = "" if pulled_or_failed(view, host) else "its container images"
@@ -248,7 +257,7 @@ class Rollout(Phase):
         executor = context.executor
         if action.type is RECORD:
             await self._restart_kube_proxy(context, view)
-            await executor.update_state(lambda state: _recorded(view, state))
+            await executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
         if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
@@ -280,7 +289,7 @@ class Rollout(Phase):
         if host.name in view.updates.outdated:
             await executor.run(
                 host.name,
-                Job(UPDATE, view.updates.update_digest(host), PutFiles(), timeout=60),
+                Job(UPDATE_JOB, view.updates.update_digest(host), PutFiles(), timeout=60),
                 reason=Reason.HOST_CHANGE_FAILED,
             )
 
@@ -288,13 +297,13 @@ class Rollout(Phase):
     async def _restart_kube_proxy(context: Context, view: ClusterView) -> None:
         """kube-proxy reads its configuration only at its start. All hosts have their other settings by now: `kubeadm upgrade` would undo an earlier
         restart, because it applies the DaemonSet again."""
-        recorded = _recorded(view, view.state).made_from
-        if view.leader is None or all(recorded.get(path) == view.state.made_from.get(path) for path in KUBE_PROXY):
+        recorded = with_updates_recorded(view, view.state).made_from
+        if view.leader is None or all(recorded.get(path) == view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS):
             return
         kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
         absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
-        job = Job(RESTART_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
+        job = Job(RESTART_PROXY_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
 
 
@@ -303,12 +312,17 @@ def _job(view: ClusterView, host: HostView, action: Action) -> Job | None:
     if action.type is RECONNECT:
         return Job(RECONNECT_JOB, digest(view.state.cluster_id), ReconnectClients(api_address(view, host)), timeout=120)
     if action.type is PATCH_ETCD:
-        return Job(ETCD_PATCH, digest(action.subject), PatchEtcd(action.subject, host.name), timeout=900)
+        return Job(ETCD_PATCH_JOB, digest(action.subject), PatchEtcd(action.subject, host.name), timeout=900)
     if action.type is CONFIGURE:
         config = render_init(cluster_inputs(view), node_inputs(view, host)).encode() if host.is_control_plane else b""
         configure = KubeadmConfigure(paths.rootfs(view.name), host.name, config, view.state.hardened, patches(view, host))
-        return Job(SETTINGS, view.updates.settings, configure, timeout=900)
+        return Job(SETTINGS_JOB, view.updates.settings, configure, timeout=900)
     return script_job(view, host, action.subject, joined=True) if action.type is RUN else next_job(view, host)
+
+
+def _reachable(view: ClusterView) -> list[HostView]:
+    """Joined hosts that answer and are not set aside."""
+    return [h for h in view.desired if view.joined(h) and h.facts is not None and not h.maintenance]
 
 
 def _silent_in_update(view: ClusterView) -> list[str]:
@@ -356,30 +370,5 @@ def _others_can_work(view: ClusterView, host: HostView) -> bool:
 def _next_script(view: ClusterView, host: HostView) -> str:
     """The next of the images' scripts that has not run since the new files were installed. `check` is for hosts without Kubernetes."""
     revision = view.updates.revision(host)
-    done = host.facts is not None and host.done(INIT_CRI, revision.script(INIT_CRI)) and host.facts.after(INIT_CRI, FILES)
-    return INIT if INIT_CRI not in revision.scripts or done else INIT_CRI
-
-
-def _recorded(view: ClusterView, state: StateRecord) -> StateRecord:
-    if not view.cluster.reachable:  # without the Nodes, an unreachable host does not count as joined
-        return state
-    unknown = [h for h in view.desired if view.joined(h) and h.facts is None]
-    if any(h.is_control_plane or not h.maintenance for h in unknown):
-        return state
-    if view.updates.outdated_control_plane:
-        state = replace(state, version=reached_version(view, [h for h in view.control_plane if view.joined(h)]))
-    else:
-        known = {arch: installed for arch, installed in rootfs_digests(view).items() if arch in state.rootfs}
-        state = replace(state, rootfs={**state.rootfs, **known}, version=view.version)
-    if unknown:
-        return state
-    if (state.upgrade_path or state.upgrade_start) and not any(
-        waits_for_update(view, h) or update_begun(view, h) for h in view.desired if view.joined(h)
-    ):
-        passed = version_numbers(view.version)[:2]
-        ahead = {number: image for number, image in state.upgrade_path.items() if version_numbers(f"{number}.0")[:2] > passed}
-        state = replace(state, upgrade_path=ahead, upgrade_start=state.upgrade_start if view.destination else "")
-    if not view.updates.unconfigured:
-        known = {path: value for path, value in view.updates.spec_settings.items() if path in state.made_from}
-        state = replace(state, made_from={**state.made_from, **known})
-    return state
+    done = host.facts is not None and host.done(INIT_CRI, revision.script(INIT_CRI)) and host.facts.after(INIT_CRI, ROOTFS_FILES_JOB)
+    return INIT_SCRIPT if INIT_CRI not in revision.scripts or done else INIT_CRI

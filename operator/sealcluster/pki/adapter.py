@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use, replaced
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
@@ -78,7 +79,7 @@ class Certificates:
         leaves, ca, validity = kubelet_certificates(node), _loaded(pki).ca, timedelta(seconds=policy.validity_seconds)
         if missing := [leaf.name for leaf in leaves if leaf.name not in requests]:
             text = f"signing certificates of the kubelet on {node.name}: the host sent no request for {', '.join(missing)}"
-            raise TerminalError(text, reason="PKIInvalid", host=node.name, remedy="check the cluster's kubeadm on the host")
+            raise TerminalError(text, reason=Reason.PKI_INVALID, host=node.name, remedy="check the cluster's kubeadm on the host")
         return {leaf.name: await asyncio.to_thread(sign, requests[leaf.name], leaf, ca, validity, _time(now)) for leaf in leaves}
 
     def renewals(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str]) -> dict[str, float]:
@@ -131,7 +132,7 @@ class Certificates:
         if unknown:
             raise TerminalError(
                 f"signing certificates of {node.name}: a control-plane host has no certificate {', '.join(unknown)}",
-                reason="PKIInvalid",
+                reason=Reason.PKI_INVALID,
                 host=node.name,
             )
         validity = timedelta(seconds=policy.validity_seconds)

@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import Pair, certificates, keys
 from sealcluster.core.errors import TerminalError
 from sealcluster.pki.keys import (
@@ -65,7 +66,7 @@ class Authority:
         if constraints.path_length == 0:
             raise TerminalError(
                 f"replacing the CA {self.name!r}: its certificate forbids CAs below it, so clients that trust it could not trust the new one",
-                reason="PKIInvalid",
+                reason=Reason.PKI_INVALID,
             )
         common_name = f"{_common_name(self.certificate.subject).partition('-20')[0]}-{now:%Y%m%d%H%M}"
         new = create_authority(self.name, common_name, validity, now, algorithm_of(self.key))
@@ -94,14 +95,14 @@ def load_authority(name: str, pair: Pair) -> Authority:
         found = [x509.load_pem_x509_certificate(text.encode()) for text in certificates(pair) or [pair[0]]]
         constraints = found[0].extensions.get_extension_for_class(x509.BasicConstraints).value
     except (ValueError, x509.ExtensionNotFound):
-        raise TerminalError(f"reading {what}: tls.crt is not a PEM CA certificate", reason="PKIInvalid") from None
+        raise TerminalError(f"reading {what}: tls.crt is not a PEM CA certificate", reason=Reason.PKI_INVALID) from None
     if not constraints.ca:
-        raise TerminalError(f"reading {what}: tls.crt is a certificate, but not a CA", reason="PKIInvalid")
+        raise TerminalError(f"reading {what}: tls.crt is a certificate, but not a CA", reason=Reason.PKI_INVALID)
     private = (keys(pair) or [pair[1]])[-1].encode()
     public = spki(public_key_of(private, what))
     own = [each for each in found if spki(accept_public_key(each.public_key(), what)) == public]
     if not own:
-        raise TerminalError(f"reading {what}: tls.key is not the key of tls.crt", reason="PKIInvalid")
+        raise TerminalError(f"reading {what}: tls.key is not the key of tls.crt", reason=Reason.PKI_INVALID)
     link = own[1].public_bytes(Encoding.PEM).decode() if len(own) > 1 else ""
     return Authority(name, own[0], private, link)
 

@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI
@@ -75,11 +76,11 @@ def load_pki(pairs: Pairs) -> ClusterPKI:
     if missing:
         raise TerminalError(
             f"reading the cluster's PKI: missing: {', '.join(missing)}",
-            reason="PKIMissing",
+            reason=Reason.PKI_MISSING,
             remedy="restore it from a backup or from /etc/kubernetes/pki of a control-plane host; a running cluster never gets a new CA unasked",
         )
     ca, etcd, proxy = (load_authority(name, pairs[name]) for name in _COMMON_NAMES)
     sa = public_key_of(pairs["sa"][1].encode(), "the service accounts ('sa')")
     if not isinstance(sa, rsa.RSAPublicKey):
-        raise TerminalError("reading the key of the service accounts ('sa'): it is not RSA", reason="PKIInvalid")
+        raise TerminalError("reading the key of the service accounts ('sa'): it is not RSA", reason=Reason.PKI_INVALID)
     return ClusterPKI(ca, etcd, proxy, (public_pem(sa).decode(), pairs["sa"][1]))

@@ -11,6 +11,7 @@ import secrets
 from collections.abc import Iterator
 from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import yaml_reader
 from sealcluster.core.errors import TerminalError
 from sealcluster.render.yaml_writer import dump
@@ -148,6 +149,6 @@ def _providers(document: Any) -> Iterator[tuple[str, Any]]:
 def _unusable(source: str, problem: str) -> TerminalError:
     return TerminalError(
         f"reading {source}: {problem}",
-        reason="PKIInvalid",
+        reason=Reason.PKI_INVALID,
         remedy="correct it, or copy /etc/kubernetes/pki/encryption.yaml from a control-plane host; until then, the hosts keep their keys",
     )

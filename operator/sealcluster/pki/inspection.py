@@ -10,6 +10,7 @@ from cryptography import x509
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.x509.oid import NameOID
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.pki.authority import Authority
 from sealcluster.pki.leaf_certificates import LeafSpec
@@ -38,7 +39,7 @@ def read_certificate(pem: str, what: str) -> CertificateFacts:
     try:
         return _facts(certificate)
     except (ValueError, UnsupportedAlgorithm, x509.DuplicateExtension, x509.InvalidVersion):
-        raise TerminalError(f"reading the certificate {what}: it is malformed", reason="PKIInvalid") from None
+        raise TerminalError(f"reading the certificate {what}: it is malformed", reason=Reason.PKI_INVALID) from None
 
 
 def problems(pem: str, leaf: LeafSpec, ca: Authority, now: datetime) -> tuple[str, ...]:
@@ -84,7 +85,7 @@ def _load(pem: str, what: str) -> x509.Certificate:
     try:
         return x509.load_pem_x509_certificate(pem.encode())
     except (ValueError, x509.InvalidVersion):
-        raise TerminalError(f"reading the certificate {what}: it is not PEM", reason="PKIInvalid") from None
+        raise TerminalError(f"reading the certificate {what}: it is not PEM", reason=Reason.PKI_INVALID) from None
 
 
 def _facts(certificate: x509.Certificate) -> CertificateFacts:

@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives.serialization import (
     load_pem_private_key,
 )
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
 PrivateKey = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey
@@ -77,7 +78,9 @@ def public_key_of(pem: bytes, what: str) -> PublicKey:
     """The public half of a PEM private key. It saves the 50 ms in which OpenSSL validates the private half, which is safe because that is not used."""
     key = _parse(pem, what, validate=False)
     if isinstance(key, rsa.RSAPrivateKey) and not _consistent(key.private_numbers()):  # hosts must not get a damaged key
-        raise TerminalError(f"reading the private key of {what}: it is damaged", reason="PKIInvalid", remedy="restore it from a backup")
+        raise TerminalError(
+            f"reading the private key of {what}: it is damaged", reason=Reason.PKI_INVALID, remedy="restore it from a backup"
+        )
     return key.public_key()
 
 
@@ -93,9 +96,9 @@ def _parse(pem: bytes, what: str, *, validate: bool) -> PrivateKey:
     try:
         key = load_pem_private_key(pem, password=None, unsafe_skip_rsa_key_validation=not validate)
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise TerminalError(f"reading the private key of {what}: not an unencrypted PEM private key", reason="PKIInvalid") from None
+        raise TerminalError(f"reading the private key of {what}: not an unencrypted PEM private key", reason=Reason.PKI_INVALID) from None
     if not isinstance(key, rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey):
-        raise TerminalError(f"reading the private key of {what}: only RSA and ECDSA keys work with Kubernetes", reason="PKIInvalid")
+        raise TerminalError(f"reading the private key of {what}: only RSA and ECDSA keys work with Kubernetes", reason=Reason.PKI_INVALID)
     accept_public_key(key.public_key(), what)
     return key
 
@@ -117,4 +120,4 @@ def accept_public_key(key: PublicKeyTypes, what: str) -> PublicKey:
 
 
 def _weak(what: str, found: str) -> TerminalError:
-    return TerminalError(f"checking the key of {what}: it is {found}", reason="PKIInvalid")
+    return TerminalError(f"checking the key of {what}: it is {found}", reason=Reason.PKI_INVALID)

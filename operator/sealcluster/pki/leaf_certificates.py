@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from sealcluster.api.conditions import Reason
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE, is_certificate_name
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import NodeIdentity
@@ -92,7 +93,7 @@ def _checked(leaves: Sequence[LeafSpec]) -> tuple[LeafSpec, ...]:
         if len(leaf.common_name) > _CN_LIMIT:
             raise TerminalError(
                 f"naming the certificate {leaf.name}: {leaf.common_name!r} is longer than X.509's {_CN_LIMIT} characters",
-                reason="PKIInvalid",
+                reason=Reason.PKI_INVALID,
                 remedy=f"give the host a shorter name (at most {MAX_NAME_IN_CERTIFICATE} characters)",
             )
     return tuple(leaves)
@@ -122,7 +123,7 @@ def split_names(names: tuple[str, ...], what: str) -> tuple[tuple[str, ...], tup
         except ValueError:
             if not is_certificate_name(name):
                 raise TerminalError(
-                    f"reading {what}: {name!r} is neither an IP address nor a lower-case DNS name", reason="PKIInvalid"
+                    f"reading {what}: {name!r} is neither an IP address nor a lower-case DNS name", reason=Reason.PKI_INVALID
                 ) from None
             dns[name] = None
     return tuple(dns), tuple(addresses)

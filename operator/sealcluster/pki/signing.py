@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.pki.authority import BACKDATE, Authority, issuer_identifier
 from sealcluster.pki.keys import KeyAlgorithm, PublicKey, accept_public_key, generate_key, key_pem
@@ -37,15 +38,17 @@ def sign(csr_pem: str, leaf: LeafSpec, ca: Authority, validity: timedelta, now: 
     omit the groups. `now` is timezone-aware, UTC.
     """
     if ca.name != leaf.ca:
-        raise TerminalError(f"signing {leaf.name}: it belongs to the CA {leaf.ca!r}, not {ca.name!r}", reason="PKIInvalid")
+        raise TerminalError(f"signing {leaf.name}: it belongs to the CA {leaf.ca!r}, not {ca.name!r}", reason=Reason.PKI_INVALID)
     try:
         request = x509.load_pem_x509_csr(csr_pem.encode())
         valid_signature = request.is_signature_valid
         key = request.public_key()
     except (ValueError, UnsupportedAlgorithm, x509.InvalidVersion):
-        raise TerminalError(f"signing {leaf.name}: the host did not send a certificate signing request", reason="PKIInvalid") from None
+        raise TerminalError(
+            f"signing {leaf.name}: the host did not send a certificate signing request", reason=Reason.PKI_INVALID
+        ) from None
     if not valid_signature:
-        raise TerminalError(f"signing {leaf.name}: the request's signature is invalid", reason="PKIInvalid")
+        raise TerminalError(f"signing {leaf.name}: the request's signature is invalid", reason=Reason.PKI_INVALID)
     if leaf.groups_optional and _has_only_common_name(request.subject, leaf.common_name):
         leaf = replace(leaf, organizations=())
     return issue(accept_public_key(key, f"the request for {leaf.name}"), leaf, ca, validity, now)
@@ -58,7 +61,7 @@ def issue(key: PublicKey, leaf: LeafSpec, ca: Authority, validity: timedelta, no
     if ends <= now:
         raise TerminalError(
             f"signing {leaf.name}: the CA {ca.name!r} expired at {ends.isoformat()}",
-            reason="PKIExpired",
+            reason=Reason.PKI_EXPIRED,
             remedy="check the clock; an expired CA cannot be replaced, because that needs a healthy cluster: create a new one",
         )
     builder = (

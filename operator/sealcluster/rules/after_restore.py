@@ -11,14 +11,15 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.core.facts import NodeFacts
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
+from sealcluster.core.journal_steps import JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.state import Pending
-from sealcluster.core.updates import KUBEADM_UPGRADE, SETTINGS
-from sealcluster.core.view import JOINED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.names import running_job
 
-_READERS = (JOINED, KUBEADM_UPGRADE, SETTINGS)
+_READERS = (JOIN_JOB, UPGRADE_JOB, SETTINGS_JOB)
 """Jobs in which kubeadm reads the cluster's configuration and Nodes."""
 
 
@@ -76,9 +77,9 @@ def _belongs_to(view: ClusterView, host: HostView | None) -> bool:
     """True if the Node with the host's name is, or may be, that of its present membership."""
     if host is None:
         return False
-    if host.facts is None or running_job(host, JOINED):
+    if host.facts is None or running_job(host, JOIN_JOB):
         return True
-    entry, taken = host.facts.journal.get(JOINED), view.state.restore.snapshot_time
+    entry, taken = host.facts.journal.get(JOIN_JOB), view.state.restore.snapshot_time
     if not taken:  # a rebuild: new machines take over the Nodes of the lost ones, with what people have set on them
         return True
     joined_later = entry is not None and taken < entry.time - host.facts.skew

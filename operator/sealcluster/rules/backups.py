@@ -6,8 +6,9 @@ from dataclasses import dataclass
 
 from sealcluster.api import duration
 from sealcluster.core.facts import Backup, Snapshot
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import action_key
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd_snapshots import KEYS_JOB, TAKE, healthy, unsaved_keys, why_due
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 

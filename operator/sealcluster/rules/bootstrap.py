@@ -3,24 +3,26 @@
 from __future__ import annotations
 
 from sealcluster.core import paths
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB
 from sealcluster.core.ops import Job, RunScript
-from sealcluster.core.updates import FILES, INIT_SCRIPT
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env, network_env
 
-CHECK, INIT_CRI, INIT = "check", "init-cri", INIT_SCRIPT
+CHECK = "check"
+INIT_CRI = "init-cri"
 """Names of the images' scripts, and of the journal steps that they run as."""
 
 
 def bootstrapped(view: ClusterView, host: HostView) -> bool:
     """True if the images' init scripts ran on the host."""
-    return bool(view.images_for(host)) and script_ran(view, host, INIT)
+    return bool(view.images_for(host)) and script_ran(view, host, INIT_SCRIPT)
 
 
 def script_ran(view: ClusterView, host: HostView, script: str) -> bool:
     """True if the script ran with the files that the host has. They change if the spec is edited before the host has joined."""
     ran = host.facts is not None and host.done(script, view.updates.revision(host).script(script))
-    return ran and (view.joined(host) or (host.facts is not None and host.facts.after(script, FILES)))
+    return ran and (view.joined(host) or (host.facts is not None and host.facts.after(script, ROOTFS_FILES_JOB)))
 
 
 def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = False) -> Job:

@@ -9,20 +9,23 @@ from functools import lru_cache
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION
 from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, replaced, rotating
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
 from sealcluster.core.key_files import successor_files
 from sealcluster.core.ops import File
 from sealcluster.core.ports import PKI
 from sealcluster.core.renewal import is_due
-from sealcluster.core.updates import ROOTFS
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import render_csr
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.names import REPLACE_AUTHORITIES, digest_of
 
 TRUST_JOB = "trust-authorities"
 """Journal step: the change of a host to new CAs, which ends with a restart of its control plane."""
-CONTROLLERS_JOB, RESTART_JOB = "controller-certificates", "restart-controllers"
-"""Journal steps: the installation of certificates that a controller loads only at its start, and the restart that must follow with the same digest."""
+CONTROLLERS_JOB = "controller-certificates"
+"""Journal step: the installation of certificates that a controller loads only at its start."""
+RESTART_CONTROLLERS_JOB = "restart-controllers"
+"""Journal step: the restart that must follow, with the same digest."""
 KUBELET_TRUST_JOB = "kubelet-certificates"
 """Journal step: the change of a kubelet to the new CA during a rotation."""
 API_SERVER_JOB = "restart-api-server"
@@ -48,7 +51,7 @@ def _file(name: str, text: str, mode: int = 0o600) -> File:
 def request_config(view: ClusterView, host: HostView) -> bytes:
     """kubeadm's configuration for signing requests of this host."""
     inputs = cluster_inputs(view)
-    installed = bool(view.images_for(host)) and host.done(ROOTFS, view.updates.revision(host).parts)
+    installed = bool(view.images_for(host)) and host.done(ROOTFS_PARTS_JOB, view.updates.revision(host).parts)
     if view.joined(host) and not installed:  # its kubeadm may be older than the images of the spec
         inputs = replace(inputs, kubernetes_version=view.version_of(host))
     return render_csr(inputs, node_inputs(view, host)).encode()
@@ -70,10 +73,10 @@ def restart_digest(host: HostView) -> str:
     """Identity of installed certificates that the host's controllers have not loaded yet; empty if there are none. The installation may have been
     interrupted after it had written the files."""
     installed = host.facts.journal.get(CONTROLLERS_JOB) if host.facts is not None else None
-    return installed.digest if installed is not None and not host.done(RESTART_JOB, installed.digest) else ""
+    return installed.digest if installed is not None and not host.done(RESTART_CONTROLLERS_JOB, installed.digest) else ""
 
 
-def distrustful(view: ClusterView) -> tuple[HostView, ...]:
+def hosts_with_old_authorities(view: ClusterView) -> tuple[HostView, ...]:
     """Joined control-plane hosts that have other CAs than the cluster's, because those were replaced."""
     if view.pki is None or not _replacements(view.pki):
         return ()

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-ERROR, WARNING = "error", "warning"
-HOST, CLUSTER = "host", "cluster"
+from sealcluster.api.conditions import Reason
+
+ERROR = "error"
+WARNING = "warning"
+HOST = "host"
+CLUSTER = "cluster"
 
 
 class Check(NamedTuple):
@@ -15,7 +19,7 @@ class Check(NamedTuple):
     id: str
     ok: bool
     message: str
-    reason: str = "PreflightFailed"
+    reason: Reason = Reason.PREFLIGHT_FAILED
     value: str = ""
     limit: str = ""
     remedy: str = ""

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import HoldAddress, Job
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
 ADDRESS_JOB = "control-plane-address"
 

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from sealcluster.api import Network, Reason
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.look import COMPONENTS, Look
 from sealcluster.core.ops import Job, PrepareConversion
 from sealcluster.core.plan import Problem
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.foreign_cluster import hand_edit, missing_edits, section, stored
 from sealcluster.rules.check import Check
 from sealcluster.rules.distribute_registry import tree_ready

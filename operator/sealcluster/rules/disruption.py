@@ -11,20 +11,21 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
-from sealcluster.core.updates import ETCD_PATCH, INIT_SCRIPT, KUBEADM_UPGRADE, SETTINGS
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.bootstrap import INIT_CRI
-from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_JOB, TRUST_JOB, distrustful
-from sealcluster.rules.names import JOIN_JOB, running_job
+from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
+from sealcluster.rules.names import running_job
 from sealcluster.rules.node_addresses import MOVE_JOB
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (
-    *(ETCD_PATCH, KUBEADM_UPGRADE, SETTINGS, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
-    *(RESTART_JOB, API_SERVER_JOB, TRUST_JOB, MOVE_JOB),
+    *(ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
+    *(RESTART_CONTROLLERS_JOB, API_SERVER_JOB, TRUST_JOB, MOVE_JOB),
 )
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
 _STOPS_AT_ONCE = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.MEMBER})
@@ -210,7 +211,7 @@ _CHECKS: Mapping[Stops, _Checks] = {
     Stops.MEMBER: (_no_other_host_stops,),
     Stops.HOST: (_quorum_outlasts_maintenance, _no_update_has_begun, _no_other_host_stops),
 }
-"""For control-plane hosts. `no_place` limits the drains of all hosts, and `core.quorum` the changes of members."""
+"""For control-plane hosts. `reason_not_to_drain` limits the drains of all hosts, and `core.quorum` the changes of members."""
 _BEFORE_AN_UPDATE: _Checks = (_all_members_are_healthy, _all_api_servers_answer, _new_members_have_joined)
 
 
@@ -257,7 +258,7 @@ def third_member(view: ClusterView) -> HostView | None:
     all along pauses for that upgrade, as for any other.
     """
     voters = {member.name for member in etcd_state(view).voters}
-    if len(voters) != 2 or not voters <= {h.name for h in view.control_plane} or distrustful(view):
+    if len(voters) != 2 or not voters <= {h.name for h in view.control_plane} or hosts_with_old_authorities(view):
         return None
     joining = _joining(view)
     if joining is None or not view.updates.outdated_control_plane:
@@ -293,7 +294,7 @@ def cordoned(view: ClusterView, host: HostView) -> bool:
     return node is not None and node.cordoned
 
 
-def away(view: ClusterView, *more: str) -> dict[str, None]:
+def unavailable_hosts(view: ClusterView, *more: str) -> dict[str, None]:
     """Hosts that we have drained or are draining, for whatever reason, after `more` of them. One that leaves counts until its pods have gone.
 
     A dict without values, because its order tells which one people read.
@@ -310,7 +311,7 @@ def _waits_for_others(view: ClusterView, host: HostView) -> bool:
     return host.facts is None or host.name in view.drained or (host.was_control_plane and not begun)
 
 
-def no_place(view: ClusterView, host: HostView, busy: Mapping[str, None]) -> str:
+def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, None]) -> str:
     """What the drain of a host waits for while these hosts are away or come first; empty: nothing. One that is cordoned already always goes on, else
     two hosts could wait for each other."""
     if cordoned(view, host) or len(busy) - (host.name in busy) < max_unavailable(view):

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 from sealcluster.core.digest import digest
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.view import ClusterView
 
-REGISTRY_JOB, PARTS_JOB, TREE_JOB = "registry", "registry-parts", "registry-tree"
+REGISTRY_JOB = "registry"
+PARTS_JOB = "registry-parts"
+TREE_JOB = "registry-tree"
 
 
 def tree_ready(view: ClusterView, host: HostView) -> bool:
     """True if the registry on this host holds everything that the images bring."""
-    return bool(view.desired_images(host)) and not view.unresolved and host.done(TREE_JOB, digest(view.registry_tree.digest_source))
+    return (
+        bool(view.desired_images(host))
+        and not view.unresolved_architecture
+        and host.done(TREE_JOB, digest(view.registry_tree.digest_source))
+    )

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
-from sealcluster.core.updates import FILES, ROOTFS
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.journal_steps import ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_image
 from sealcluster.rules.rootfs_files import files_digest, rootfs_files
 
 PARTS_REPOSITORY = "sealcluster/parts"
 """Repository of the cluster's registry that offers the parts."""
 
-FETCH_JOB, PARTS_JOB, FILES_JOB = "fetch-parts", ROOTFS, FILES
-OFFER_JOB, EXCHANGE_JOB = "offer-parts", "exchange-parts"
+FETCH_JOB = "fetch-parts"
+OFFER_JOB = "offer-parts"
+EXCHANGE_JOB = "exchange-parts"
 
 
 def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -34,9 +36,9 @@ def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
 
 def rootfs_ready(view: ClusterView, host: HostView) -> bool:
     """True if the root file system on the host is the desired one."""
-    if not view.images_for(host) or not host.done(PARTS_JOB, parts_digest(view, host)):
+    if not view.images_for(host) or not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
         return False
-    return host.done(FILES_JOB, view.updates.rootfs_digests.get(host.name) or rootfs_digest(view, host))
+    return host.done(ROOTFS_FILES_JOB, view.updates.rootfs_digests.get(host.name) or rootfs_digest(view, host))
 
 
 def rootfs_digest(view: ClusterView, host: HostView) -> str:
@@ -68,7 +70,7 @@ def parts_digest(view: ClusterView, host: HostView) -> str:
 def parts_present(view: ClusterView, host: HostView) -> bool:
     """True if no part has to be sent: all are in the host's store, installed, or being installed."""
     identity = parts_digest(view, host)
-    if host.done(PARTS_JOB, identity) or host.running(PARTS_JOB, identity):
+    if host.done(ROOTFS_PARTS_JOB, identity) or host.running(ROOTFS_PARTS_JOB, identity):
         return True
     return host.facts is not None and set(part_digests(view, host)) <= host.facts.parts
 

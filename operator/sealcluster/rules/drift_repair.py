@@ -6,9 +6,10 @@ from typing import NamedTuple
 
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File
-from sealcluster.core.updates import API_SERVER_MANIFEST, ETCD_MANIFEST
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import outdated_encryption
@@ -22,16 +23,15 @@ REWRITE_JOB = "rewrite-files"
 UNITS = ("containerd", "image-cri-shim", "registry", "kubelet")
 """In the order in which they need each other."""
 STOPPED = ("inactive", "failed")
-MANIFESTS = "/etc/kubernetes/manifests"
 COPIES = "/var/lib/sealcluster/manifests"
-ETCD, API_SERVER = ETCD_MANIFEST, API_SERVER_MANIFEST
 PORTS = {"kube-controller-manager.yaml": 10257, "kube-scheduler.yaml": 10259}
 """Ports at which these static pods listen while they run."""
-CONTROL_PLANE = (ETCD, API_SERVER, *PORTS)
+CONTROL_PLANE = (ETCD_MANIFEST, API_SERVER_MANIFEST, *PORTS)
 PATIENCE = 300.0
 """Seconds for which a manifest must be observed missing before it is restored, or unchanged before it counts as one that works."""
 
-REPAIRED, KEPT = "it is being repaired", "it stays as it is"
+REPAIRED = "it is being repaired"
+KEPT = "it stays as it is"
 LATER = f"it is restored after {PATIENCE / 60:.0f} minutes"
 
 
@@ -56,7 +56,7 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
         found += [Drift(host.name, f"{unit}.service is {host.facts.units[unit]}") for unit in stopped_units(view, host)]
         found += [Drift(host.name, f"static pod {name} is missing", LATER) for name in restorable_manifests(view, host)]
         found += [Drift(host.name, f"static pod {name} was edited", KEPT) for name in edited_manifests(view, host)]
-        kept = {f.path for f in _changed(view, host)} - {f.path for f in changed_files(view, host)}
+        kept = {f.path for f in _changed_files(view, host)} - {f.path for f in changed_files(view, host)}
         for path, file in sorted(host.facts.files.items()):
             if file.recorded and file.actual != file.recorded:
                 outcome = KEPT if path in kept else REPAIRED
@@ -87,7 +87,7 @@ def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
 def restorable_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Missing manifests that we restore: those with a copy, except etcd's."""
     known = host.facts.static_pods if host.facts is not None else {}
-    return tuple(m for m in missing_manifests(view, host) if m != ETCD and m in known)
+    return tuple(m for m in missing_manifests(view, host) if m != ETCD_MANIFEST and m in known)
 
 
 def edited_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -102,11 +102,11 @@ def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """Encryption keys that are not the cluster's, and rendered files of the root file system that differ from what we wrote. Without those that
     an image's script had changed before: only the script could write them again."""
     files = host.facts.files if host.facts is not None else {}
-    rendered = tuple(f for f in _changed(view, host) if files[f.path].recorded == digest_of(f))
+    rendered = tuple(f for f in _changed_files(view, host) if files[f.path].recorded == digest_of(f))
     return (*outdated_encryption(view, host), *rendered)
 
 
-def _changed(view: ClusterView, host: HostView) -> tuple[File, ...]:
+def _changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     if host.facts is None or not rootfs_ready(view, host):
         return ()
     prefix = paths.rootfs(view.name) + "/"

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.names import digest_of
 
@@ -14,7 +16,7 @@ def encryption_files(view: ClusterView) -> tuple[File, ...]:
     if not view.state.hardened:
         return ()
     if view.pki is None or not view.pki.encryption:
-        raise TerminalError(missing_keys(view), reason="PKIMissing", remedy=restore_keys(view))
+        raise TerminalError(missing_keys(view), reason=Reason.PKI_MISSING, remedy=restore_keys(view))
     return (File(ENCRYPTION_PATH, view.pki.encryption.encode(), 0o600),)
 
 

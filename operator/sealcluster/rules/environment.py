@@ -6,8 +6,9 @@ Later sources win: image, the image's `env` in the spec, the cluster's `env`, th
 from __future__ import annotations
 
 from sealcluster.api.roles import SEALOS_ROLES
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
 RESERVED_PREFIX = "SEALOS_SYS_"
 """Prefix of variables that only images and we set. Values in the cluster's and the hosts' `env` are ignored."""

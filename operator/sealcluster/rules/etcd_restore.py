@@ -5,8 +5,9 @@ from __future__ import annotations
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import JournalEntry, Snapshot
-from sealcluster.core.updates import RETURNED
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import RETURN_JOB
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import acknowledged, out_of_reach
 from sealcluster.rules.names import running_job
 
@@ -79,7 +80,7 @@ def can_abort(view: ClusterView) -> bool:
     record = view.state.restore
     if not (record.running and record.reversible):
         return False
-    if any(action.job in (RETURNED, RESTORE_JOB) for action in view.running.values()):
+    if any(action.job in (RETURN_JOB, RESTORE_JOB) for action in view.running.values()):
         return False
     if not record.replacing:
         return True
@@ -116,4 +117,4 @@ def left_stopped(host: HostView) -> bool:
 
 def before_restore(host: HostView, step: str) -> bool:
     """True if this step was done before etcd was restored, so that its effect on the cluster may be lost."""
-    return host.facts is not None and not (host.facts.after(step, STOP_JOB) and host.facts.after(step, RETURNED))
+    return host.facts is not None and not (host.facts.after(step, STOP_JOB) and host.facts.after(step, RETURN_JOB))

@@ -4,20 +4,26 @@ from __future__ import annotations
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RETURN_JOB
+from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.requests import is_served
-from sealcluster.core.updates import RETURNED
-from sealcluster.core.view import INITIALIZED, JOINED, MAX_SKEW, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 
 TAKE = ActionType("take", "take a snapshot of etcd", Stops.NOTHING)
 
-SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB = "etcd-snapshot", "etcd-snapshot-request", "etcd-snapshot-update"
-"""Journal steps. The digests of the last two tell which request was served, and before which update of the host the snapshot was taken."""
+SCHEDULED_JOB = "etcd-snapshot"
+"""Journal step of a snapshot on schedule."""
+REQUESTED_JOB = "etcd-snapshot-request"
+"""Journal step whose digest tells which request was served."""
+BEFORE_UPDATE_JOB = "etcd-snapshot-update"
+"""Journal step whose digest tells before which update of the host the snapshot was taken."""
 KEYS_JOB = "etcd-snapshot-keys"
 """Journal step of the snapshot for the backup that follows a change of the keys. Its digest is that of the keys."""
-SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, UPDATE_JOB, KEYS_JOB})
+SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, BEFORE_UPDATE_JOB, KEYS_JOB})
 QUIET = 240.0
 """Seconds after an operator has started in which it takes no scheduled snapshot. A short command never takes one."""
 FIRST = 3600.0
@@ -54,7 +60,7 @@ def why_due(view: ClusterView, host: HostView) -> str:
 def _member_for(view: ClusterView, host: HostView) -> float:
     """Seconds since the host joined, by its own clock. If that clock was set back, the time of observation counts."""
     journal = host.facts.journal if host.facts is not None else {}
-    joined = journal.get(JOINED) or journal.get(INITIALIZED)
+    joined = journal.get(JOIN_JOB) or journal.get(INIT_JOB)
     age = view.clock_of(host) - joined.time if joined is not None else 0.0
     return age if age >= 0 else view.observed_for
 
@@ -92,7 +98,7 @@ def before_update(view: ClusterView, host: HostView) -> str:
     """Digest of the update that a control-plane host waits for and has no new snapshot for yet; empty: none."""
     if not host.is_control_plane or host.name not in view.updates.outdated or host.facts is None or view.hold is not None:
         return ""
-    update, entry = digest("before", view.updates.revision(host).digest), host.facts.journal.get(UPDATE_JOB)
-    if not host.done(UPDATE_JOB, update) or entry is None or not host.facts.after(UPDATE_JOB, RETURNED):
+    update, entry = digest("before", view.updates.revision(host).digest), host.facts.journal.get(BEFORE_UPDATE_JOB)
+    if not host.done(BEFORE_UPDATE_JOB, update) or entry is None or not host.facts.after(BEFORE_UPDATE_JOB, RETURN_JOB):
         return update
     return "" if view.clock_of(host) - entry.time < DAY else update  # an update may wait for days, for example for its window

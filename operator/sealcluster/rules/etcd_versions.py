@@ -8,10 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, version_numbers
+from sealcluster.core.journal_steps import ETCD_PATCH_JOB
+from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
-from sealcluster.core.updates import ETCD_MANIFEST, ETCD_PATCH
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import etcd_tag
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import next_intermediate
@@ -34,7 +36,7 @@ def running_etcd(host: HostView) -> Version:
 def needed_patch(view: ClusterView, host: HostView) -> str:
     """Tag of the etcd that this host's member takes before the next upgrade of its control plane; empty: none, or no image has one."""
     needed = _lacks(view, host, _next_image(view, host))
-    if not needed and running_job(host, ETCD_PATCH):  # the member runs the patch, and the rest of the control plane is not back yet
+    if not needed and running_job(host, ETCD_PATCH_JOB):  # the member runs the patch, and the rest of the control plane is not back yet
         needed = LATE_PATCH.get(running_etcd(host)[:2], ())
     return _tag_for(view, host, needed) if needed else ""
 

@@ -6,8 +6,10 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.plan import Action, ActionType, Stops, action_key
-from sealcluster.core.view import CLAIMED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env
 
 FIREWALL = "firewall"
@@ -72,4 +74,4 @@ def follows(view: ClusterView, host: HostView) -> bool:
     """True if the host's rules follow the cluster: from its claim on, until it has left the cluster."""
     owner = host.facts.owner if host.facts is not None else None
     ours = owner is not None and owner.cluster_id == view.state.cluster_id and owner.name == host.name
-    return ours and host.entry is not None and host.done(CLAIMED) and (not host.leaving or view.joined(host))
+    return ours and host.entry is not None and host.done(CLAIM_JOB) and (not host.leaving or view.joined(host))

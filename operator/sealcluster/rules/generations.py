@@ -11,14 +11,20 @@ from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation
+from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
-AUTHORITIES, ENCRYPTION, HOSTS = "authorities", "encryption", "spec.hosts"
-_SERVICE_ACCOUNTS, _TEXTS, _RESTORE, _PROGRESS = "serviceAccounts", "texts", "restore", "progress"
+AUTHORITIES = "authorities"
+ENCRYPTION = "encryption"
+HOSTS = "spec.hosts"
+_SERVICE_ACCOUNTS = "serviceAccounts"
+_TEXTS = "texts"
+_RESTORE = "restore"
+_PROGRESS = "progress"
 _WORDS = {
     AUTHORITIES: "other certificate authorities",
     ENCRYPTION: "other keys that encrypt Secrets",
@@ -91,7 +97,7 @@ def _short(value: object) -> str:
 # --- what the hosts have ---------------------------------------------------------------------------------------------
 def witnesses(view: ClusterView) -> tuple[HostView, ...]:
     """Control-plane hosts of the running cluster that answer. They have the keys, and are shown every generation."""
-    return tuple(host for host in view.joined_control_plane if host.facts is not None and not view.outlived(host))
+    return tuple(host for host in view.joined_control_plane if host.facts is not None and not view.belongs_to_lost_control_plane(host))
 
 
 def shown(view: ClusterView) -> list[Generation]:
@@ -99,7 +105,7 @@ def shown(view: ClusterView) -> list[Generation]:
     found, claims = {Generation.parse(view.state.newer_generation)}, set()
     for host in view.hosts.values():
         generation = host.facts.generation if host.facts is not None else None
-        if generation is None or not _ours(view, host) or view.outlived(host):
+        if generation is None or not _ours(view, host) or view.belongs_to_lost_control_plane(host):
             continue
         if host.was_control_plane:
             found.add(generation)

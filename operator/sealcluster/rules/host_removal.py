@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
-from sealcluster.core.facts import EtcdMember
+from sealcluster.api.conditions import Reason
+from sealcluster.core.facts import ObservedMember
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import INITIALIZED, JOINED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
 REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}", Stops.MEMBER)
 
-CLEAN_JOB, ETCD_JOB = "clean", "etcd-member"
-ETCD_JOBS = (INITIALIZED, JOINED, ETCD_JOB)
+CLEAN_JOB = "clean"
+ETCD_JOB = "etcd-member"
+ETCD_JOBS = (INIT_JOB, JOIN_JOB, ETCD_JOB)
 """Jobs that change the members of etcd. They must not be interrupted on a control-plane host."""
 PATIENCE = 3
 """Failed observations in a row after which a host that must be removed counts as lost, not as rebooting."""
@@ -97,7 +101,7 @@ def ours(view: ClusterView, host: HostView) -> bool:
     return host.facts.owner.cluster_id == view.state.cluster_id
 
 
-def member_of(view: ClusterView, host: HostView) -> EtcdMember | None:
+def member_of(view: ClusterView, host: HostView) -> ObservedMember | None:
     """The etcd member of this host, if there is one."""
     return etcd_state(view).member(host.name, host.node_ip) if host.was_control_plane else None
 
@@ -129,7 +133,7 @@ def lost(view: ClusterView, host: HostView, phase: str) -> Problem:
     """The problem of a host that must be removed and does not answer."""
     why = host.error.message if host.error else f"another machine (machine-id {host.facts.machine_id if host.facts else '?'}) answers there"
     return Problem(
-        "LostHostNeedsAcknowledgement",
+        Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT,
         f"{host.name} ({host.address}) must be removed and cannot be reached: {why}",
         host.name,
         phase,
@@ -160,4 +164,6 @@ def not_clean(view: ClusterView, host: HostView, phase: str) -> Problem | None:
     if view.adopted or host.foreign or host.facts is None or host.facts.owner is not None or replaced(host) or not host.facts.leftovers:
         return None
     left = ", ".join(host.facts.leftovers[:5])
-    return Problem("HostNotClean", f"{host.name} is not clean: {left}", host.name, phase, "remove what is named; the host is then released")
+    return Problem(
+        Reason.HOST_NOT_CLEAN, f"{host.name} is not clean: {left}", host.name, phase, "remove what is named; the host is then released"
+    )

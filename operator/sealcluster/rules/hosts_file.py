@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from sealcluster.core.view import JOINED, ClusterView, HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import JOIN_JOB
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
 from sealcluster.rules.load_balancer import EXTERNAL, HAPROXY, LVSCARE, balancer, balancer_answers, balancer_known
 
 HOSTS_JOB = "hosts"
 
-RESTART = 120.0
+RESTART_SECONDS = 120.0
 """Seconds that kubelet may take to restart a load balancer before it counts as down."""
 
 
@@ -77,8 +79,8 @@ def _balancer_restarts(view: ClusterView, host: HostView) -> bool:
         return True
     if host.facts is None or not view.joined(host):
         return False
-    written = host.facts.journal.get("load-balancer") or host.facts.journal.get(JOINED)  # the join writes them first
-    return written is not None and abs(view.clock_of(host) - written.time) < RESTART
+    written = host.facts.journal.get("load-balancer") or host.facts.journal.get(JOIN_JOB)  # the join writes them first
+    return written is not None and abs(view.clock_of(host) - written.time) < RESTART_SECONDS
 
 
 def _previous(host: HostView, name: str) -> str:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.ops import File
-from sealcluster.core.view import INITIALIZED, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.defaults import AUDIT_POLICY_PATH, DEFAULT_AUDIT_POLICY
 from sealcluster.rules.encryption import encryption_files
 from sealcluster.rules.kubeadm_inputs import AUDIT_POLICY
-
-INIT_JOB = INITIALIZED
 
 
 def static_files(view: ClusterView, host: HostView) -> tuple[File, ...]:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
 from sealcluster.core.state import InventoryEntry
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env
 
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Stops
-from sealcluster.core.view import JOINED, RESET_JOB, ClusterView, HostView
-from sealcluster.rules.certificates import closed_to_joins, distrustful
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.certificates import closed_to_joins, hosts_with_old_authorities
 from sealcluster.rules.disruption import reason_not_to_disrupt, third_member
-from sealcluster.rules.names import JOIN_JOB, running_job
+from sealcluster.rules.names import running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
 
 
@@ -37,7 +39,7 @@ def waiting_for_cluster(view: ClusterView, host: HostView) -> str:
         return f"{replaced} to be updated"
     if closed_to_joins(view):
         return "the former certificate authorities to end"
-    changing = distrustful(view)
+    changing = hosts_with_old_authorities(view)
     if changing:
         return f"{changing[0].name} to change its certificate authorities"
     former = view.cluster.nodes.get(host.name)  # of a lost host, or of a failed join. kubeadm refuses the name while it is Ready
@@ -48,5 +50,5 @@ def may_be_joining(view: ClusterView, host: HostView) -> bool:
     """True while a join runs on the host, or may run there out of our sight."""
     if view.joined(host) or host.entry is None:
         return False
-    ours = any(action.host == host.name and action.job == JOINED for action in view.running.values())
-    return ours or host.facts is None or bool(running_job(host, JOINED))
+    ours = any(action.host == host.name and action.job == JOIN_JOB for action in view.running.values())
+    return ours or host.facts is None or bool(running_job(host, JOIN_JOB))

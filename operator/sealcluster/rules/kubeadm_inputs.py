@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.api import duration
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.ports import CertificatePolicy, NodeIdentity
-from sealcluster.core.view import INITIALIZED, JOINED, RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import choose_proxy_mode
 from sealcluster.render.kubeadm.documents import certificate_names, parse_documents, patches_directory
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments, NodeInputs, Taint, kubernetes_minor
@@ -33,7 +35,6 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
         control_plane_addresses=(),  # A certificate names only its own host, so a new host does not change the others.
         endpoint_domain=str(spec.endpoint.domain),
         endpoint_port=int(spec.endpoint.port),
-        bind_port=int(spec.endpoint.port),
         vip=str(spec.endpoint.vip),
         pod_subnet=",".join(spec.network.pod_subnets),
         service_subnet=",".join(spec.network.service_subnets),
@@ -81,7 +82,7 @@ def node_inputs(view: ClusterView, host: HostView) -> NodeInputs:
 
 def patches(view: ClusterView, host: HostView) -> str:
     """Directory with the user's kubeadm patches on a joined host, from the kind of document that made it a node."""
-    return patches_directory(cluster_inputs(view), init=not host.done(JOINED))
+    return patches_directory(cluster_inputs(view), init=not host.done(JOIN_JOB))
 
 
 def _socket(value: str) -> str:
@@ -111,7 +112,7 @@ def node_identity(view: ClusterView, host: HostView) -> NodeIdentity:
     moving = addresses_of_move(view, host)
     sans = tuple(dict.fromkeys((*names.api_server, host.node_ip, host.api_address, *moving)))
     initializes = not view.initialized and view.init_host is not None and view.init_host.name == host.name
-    new = _before_kubeadm(view, host, INITIALIZED if initializes else JOINED)
+    new = _before_kubeadm(view, host, INIT_JOB if initializes else JOIN_JOB)
     return NodeIdentity(
         host.name,
         host.node_ip,

@@ -9,19 +9,18 @@ from collections.abc import Sequence
 
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Snapshot
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, version_numbers
-from sealcluster.core.updates import KUBEADM_UPGRADE, UPDATE
+from sealcluster.core.journal_steps import UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW, minor
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.names import digest_role
-
-UPGRADE_JOB = KUBEADM_UPGRADE
 
 
 def needs_kubeadm(view: ClusterView, host: HostView) -> bool:
     """True if `kubeadm upgrade` to the version of the images has to run here, or to run again after a failure. It never leads to an older one."""
     ended = _ended(view, host, view.version)
-    if ended and host.facts is not None and not host.facts.after(UPGRADE_JOB, UPDATE):
+    if ended and host.facts is not None and not host.facts.after(UPGRADE_JOB, UPDATE_JOB):
         ended = None  # that was before the host returned to an earlier version
     return version_numbers(view.version_of(host)) < version_numbers(view.version) if ended is None else not ended
 

@@ -6,19 +6,23 @@ from dataclasses import replace
 from functools import lru_cache
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ops import File
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.paths import MANIFESTS
+from sealcluster.core.view import ClusterView
 from sealcluster.render.static_pods import haproxy_files, lvscare_files
 from sealcluster.render.variables import expand
 from sealcluster.rules.environment import host_env
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import digest_of
 
-LVSCARE, HAPROXY, EXTERNAL = "lvscare", "haproxy", "External"
-MANIFESTS = "/etc/kubernetes/manifests"
+LVSCARE = "lvscare"
+HAPROXY = "haproxy"
+EXTERNAL = "External"
 LVSCARE_MANIFEST = "kube-sealos-lvscare.yaml"
 HAPROXY_MANIFEST = "kube-sealcluster-haproxy.yaml"
 ANY_NODE = "203.0.113.254"
@@ -92,7 +96,7 @@ def balancer_image(view: ClusterView, host: HostView) -> str:
         if not labelled:
             raise TerminalError(
                 "choosing the workers' load balancer: spec.endpoint.loadBalancer is lvscare, but no cluster image has the label image",
-                reason="InvalidSpec",
+                reason=Reason.INVALID_SPEC,
                 remedy="set spec.endpoint.loadBalancerImage, or spec.endpoint.loadBalancer: Auto",
             )
         return expand(labelled[-1], host_env(view, host))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import hashlib
 
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import File
-from sealcluster.core.view import JOINED, RESET_JOB, HostView
 
 PULL_IMAGES = "pull-images"
 PULL_CONTAINER_IMAGES = "pull-container-images"
@@ -14,12 +15,12 @@ ETCD_SNAPSHOTS = "etcd-snapshots"
 REPLACE_AUTHORITIES = "replace-authorities"
 """Names of the phases whose actions others look for."""
 
-JOIN_JOB = JOINED
 JOIN_JOBS = frozenset({JOIN_JOB, RESET_JOB})
 JOIN_TIMEOUT = 600.0
 """Seconds after which a join is ended on its host."""
 
-API_SERVER, CLOSED_PORTS = "a reachable API server", "closed ports to be opened"
+REACHABLE_API_SERVER = "a reachable API server"
+CLOSED_PORTS = "closed ports to be opened"
 """What joins wait for."""
 CONTROL_PLANE_TAINTS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import ours
 
 MOVE_JOB = "move"

@@ -8,10 +8,12 @@ from __future__ import annotations
 from sealcluster.api import Reboot, duration
 from sealcluster.core import ops
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Guest, Job
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 
-TASK_JOB, REBOOT_JOB = "os-task", "reboot"
+TASK_JOB = "os-task"
+REBOOT_JOB = "reboot"
 SHUTDOWN = 300.0
 """Seconds within which a host goes down after the order to reboot. Otherwise the order was refused and is repeated."""
 
@@ -20,7 +22,7 @@ def os_work(view: ClusterView, host: HostView) -> str:
     """Why the host has to be drained for its operating system; empty: it has not."""
     if task_due(view, host):
         return "the operating system's task has not run yet"
-    return "its operating system asks for a reboot" if _reboot_due(view, host) and not _blocked(host) else ""
+    return "its operating system asks for a reboot" if _reboot_due(view, host) and not _shutdown_is_blocked(host) else ""
 
 
 def next_job(view: ClusterView, host: HostView) -> Job | None:
@@ -28,7 +30,7 @@ def next_job(view: ClusterView, host: HostView) -> Job | None:
     task, text = view.spec.rollout.task, task_text(view)
     if task is not None and text is not None and task_due(view, host):
         return Job(TASK_JOB, digest(text), Guest("/root", (text,)), duration(task.timeout).total_seconds())
-    if _reboot_due(view, host) and not _blocked(host) and not rebooting(view, host) and not _rebooted(host):
+    if _reboot_due(view, host) and not _shutdown_is_blocked(host) and not rebooting(view, host) and not _rebooted(host):
         assert host.facts is not None
         return Job(REBOOT_JOB, _reboot_digest(host), ops.Reboot(host.facts.boot_id), timeout=60)
     return None
@@ -38,7 +40,7 @@ def not_rebooted(view: ClusterView, host: HostView) -> str:
     """What is missing until the host is back from its reboot."""
     if rebooting(view, host):
         return "it to reboot"
-    if _reboot_due(view, host) and _blocked(host):
+    if _reboot_due(view, host) and _shutdown_is_blocked(host):
         return "a program that blocks its reboot, such as a package manager (systemd-inhibit --list)"
     if _reboot_due(view, host):
         return "its operating system to stop asking for a reboot, because it has rebooted already"
@@ -65,7 +67,7 @@ def _reboot_due(view: ClusterView, host: HostView) -> bool:
     return view.spec.rollout.reboot is Reboot.IF_REQUIRED and host.facts is not None and host.facts.reboot_required
 
 
-def _blocked(host: HostView) -> bool:
+def _shutdown_is_blocked(host: HostView) -> bool:
     return host.facts is not None and host.facts.shutdown_blocked
 
 

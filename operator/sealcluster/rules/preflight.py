@@ -12,11 +12,14 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.conditions import Reason
 from sealcluster.api.network import LoadBalancer, ProxyMode
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts
-from sealcluster.core.updates import INIT_SCRIPT
-from sealcluster.core.view import MAX_SKEW, ClusterView, HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_SCRIPT
+from sealcluster.core.observed_cluster import MAX_SKEW
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import parse_documents
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
@@ -76,11 +79,13 @@ Observed = list[tuple[HostView, HostFacts]]
 
 
 def _across(view: ClusterView, seen: Observed) -> Iterator[Check]:
-    yield from _duplicates(seen, "hostname", "DuplicateHostname", lambda f: f.hostname, "give every host its own hostname (hostnamectl)")
+    yield from _duplicates(
+        seen, "hostname", Reason.DUPLICATE_HOSTNAME, lambda f: f.hostname, "give every host its own hostname (hostnamectl)"
+    )
     yield from _duplicates(
         seen,
         "machine-id",
-        "DuplicateMachineID",
+        Reason.DUPLICATE_MACHINE_ID,
         lambda f: f.machine_id,
         "machines cloned from one image share it: rm /etc/machine-id && systemd-machine-id-setup, then reboot",
     )
@@ -93,7 +98,7 @@ def _across(view: ClusterView, seen: Observed) -> Iterator[Check]:
         )  # fmt: skip
 
 
-def _duplicates(seen: Observed, what: str, reason: str, key: Callable[[HostFacts], str], remedy: str) -> Iterator[Check]:
+def _duplicates(seen: Observed, what: str, reason: Reason, key: Callable[[HostFacts], str], remedy: str) -> Iterator[Check]:
     by_value: dict[str, list[str]] = {}
     for host, facts in seen:
         by_value.setdefault(key(facts), []).append(host.name)
@@ -120,7 +125,7 @@ def _clocks(seen: Observed) -> Iterator[Check]:
             host.name,
             "clock",
             ok=abs(off) <= MAX_SKEW,
-            reason="ClockSkew",
+            reason=Reason.CLOCK_SKEW,
             value=f"{round(off, 1) + 0.0:+.1f} s",
             limit=f"{MAX_SKEW:.0f} s",
             message=f"clock is {abs(off):.0f} s {'ahead of' if off > 0 else 'behind'} the others",
@@ -134,7 +139,7 @@ def _owner(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Chec
         host.name,
         "owner",
         ok=not other,
-        reason="HostOfAnotherCluster",
+        reason=Reason.HOST_OF_ANOTHER_CLUSTER,
         value=facts.owner.cluster_id if facts.owner else "",
         message="the host belongs to another SealCluster" if other else "the host belongs to no other cluster",
         remedy="remove it from the other cluster first, or choose another machine",
@@ -147,7 +152,7 @@ def _identity(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[C
         host.name,
         "same-machine",
         ok=known == facts.machine_id,
-        reason="HostIdentityChanged",
+        reason=Reason.HOST_IDENTITY_CHANGED,
         value=facts.machine_id,
         limit=known,
         message=f"another machine answers at {host.address} than the one that was installed",
@@ -168,7 +173,7 @@ def _name(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check
 
 def _arch(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     yield Check(
-        host.name, "arch", ok=facts.arch in ("amd64", "arm64"), reason="ArchMismatch", value=facts.arch, limit="amd64, arm64",
+        host.name, "arch", ok=facts.arch in ("amd64", "arm64"), reason=Reason.ARCH_MISMATCH, value=facts.arch, limit="amd64, arm64",
         message=f"architecture {facts.arch or 'unknown'} is not supported", remedy="use a machine with amd64 or arm64",
     )  # fmt: skip
 
@@ -229,7 +234,7 @@ def _resources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[
     for path, disk in sorted(facts.disks.items()):
         if path == "/var/lib":
             yield Check(
-                host.name, "disk", ok=disk.free >= MIN_FREE_MIB, reason="DiskFull", value=f"{disk.free} MiB", limit=f"{MIN_FREE_MIB} MiB",
+                host.name, "disk", ok=disk.free >= MIN_FREE_MIB, reason=Reason.DISK_FULL, value=f"{disk.free} MiB", limit=f"{MIN_FREE_MIB} MiB",
                 message=f"{disk.free} MiB free below {path}, {MIN_FREE_MIB} needed", remedy=f"free or add disk space below {path}",
             )  # fmt: skip
 
@@ -238,7 +243,7 @@ def _leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[
     if _fresh(view, host, facts):
         shown = ", ".join(facts.leftovers[:5])
         yield Check(
-            host.name, "leftovers", ok=not facts.leftovers, reason="LeftoversFound", value=shown,
+            host.name, "leftovers", ok=not facts.leftovers, reason=Reason.LEFTOVERS_FOUND, value=shown,
             message=f"another installation left {shown}", remedy="clean the host (kubeadm reset, remove what is named) or reinstall it",
         )  # fmt: skip
         ports = {*CONTROL_PLANE_PORTS, int(view.spec.endpoint.port)} if host.is_control_plane else set(WORKER_PORTS)

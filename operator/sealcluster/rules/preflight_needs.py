@@ -9,7 +9,8 @@ from collections.abc import Iterator
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import HostFacts
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.check import ERROR, WARNING, Check
 from sealcluster.rules.commands import how_to_install

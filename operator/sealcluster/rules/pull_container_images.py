@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_SCRIPT, UPDATE_JOB
 from sealcluster.core.ops import PullImages
 from sealcluster.core.plan import ActionType, Stops, action_key
-from sealcluster.core.updates import INIT_SCRIPT, UPDATE
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.load_balancer import EXTERNAL, balancer_image
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES, digest_role
 
@@ -36,7 +37,7 @@ def pulled(view: ClusterView, host: HostView) -> bool:
     if host.facts is None:
         return False
     if view.joined(host):
-        return host.done(PULL_JOB, pull_digest(view, host)) and host.facts.after(PULL_JOB, UPDATE)
+        return host.done(PULL_JOB, pull_digest(view, host)) and host.facts.after(PULL_JOB, UPDATE_JOB)
     return host.done(PULL_JOB) and host.facts.after(PULL_JOB, INIT_SCRIPT)
 
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from sealcluster.core.view import CLAIMED, ClusterView, HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import CLAIM_JOB
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
 from sealcluster.rules.hosts_file import entries_known, hosts_file_written
@@ -59,7 +61,7 @@ def no_longer_used(view: ClusterView, host: HostView) -> Guard:
         if registry is not None and not (registry_serves(view, registry) and tree_ready(view, registry)):
             return Guard(f"the registry on {registry.name}", registry.name)
         for other in others:
-            if entries_known(view, other) and other.done(CLAIMED) and not hosts_file_written(view, other):
+            if entries_known(view, other) and other.done(CLAIM_JOB) and not hosts_file_written(view, other):
                 return Guard(f"the registry's entry in /etc/hosts on {other.name}", other.name)
     return Guard()
 

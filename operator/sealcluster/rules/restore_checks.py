@@ -9,11 +9,12 @@ from typing import NamedTuple
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import Snapshot
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.requests import refusal_of, unused_value
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd_restore import (
     ETCD_RESTORE,
     can_abort,

@@ -7,10 +7,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import fmean
 
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.updates import ETCD_PATCH, INIT_SCRIPT, KUBEADM_UPGRADE, UPDATE
+from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.upgrade_path import kubelet_skew
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import max_unavailable
 
 
@@ -62,8 +63,8 @@ def _updates(joined: Sequence[HostView]) -> dict[bool, list[float]]:
     took: dict[bool, list[float]] = {True: [], False: []}
     for host in joined:
         journal = host.facts.journal if host.facts is not None else {}
-        if UPDATE in journal and host.done(INIT_SCRIPT) and journal[INIT_SCRIPT].time > journal[UPDATE].time:
-            took[host.is_control_plane].append(journal[INIT_SCRIPT].time - journal[UPDATE].time)
+        if UPDATE_JOB in journal and host.done(INIT_SCRIPT) and journal[INIT_SCRIPT].time > journal[UPDATE_JOB].time:
+            took[host.is_control_plane].append(journal[INIT_SCRIPT].time - journal[UPDATE_JOB].time)
     return took
 
 
@@ -71,8 +72,8 @@ def _last_upgrade(view: ClusterView, joined: Sequence[HostView]) -> float:
     """How long the latest upgrade of a control plane took: since the step before it had ended, on any host. 0: this upgrade has had none."""
     facts = [host.facts for host in joined if host.is_control_plane and host.facts is not None]
     began = [s.time - f.skew for f in facts for s in f.snapshots if s.version == view.state.upgrade_start]
-    ends = {step: [f.journal[step].time - f.skew for f in facts if f.done(step)] for step in (KUBEADM_UPGRADE, ETCD_PATCH, INIT_SCRIPT)}
-    last = max(ends[KUBEADM_UPGRADE], default=0.0)
+    ends = {step: [f.journal[step].time - f.skew for f in facts if f.done(step)] for step in (UPGRADE_JOB, ETCD_PATCH_JOB, INIT_SCRIPT)}
+    last = max(ends[UPGRADE_JOB], default=0.0)
     if not began or last < max(began):
         return 0.0
     return last - max(time for time in (*began, *(time for times in ends.values() for time in times)) if time < last or time in began)

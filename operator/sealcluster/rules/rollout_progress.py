@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sealcluster.core.updates import SETTINGS, UPDATE
-from sealcluster.core.view import ClusterView, HostView
-from sealcluster.rules.bootstrap import INIT
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_SCRIPT, SETTINGS_JOB, UPDATE_JOB
+from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.operating_system import os_work, task_due
@@ -26,7 +26,7 @@ def update_begun(view: ClusterView, host: HostView) -> bool:
     """True if the update of the host has begun and not ended."""
     if needs_drain(view, host):
         return False
-    settings = host.facts.journal.get(SETTINGS) if host.facts is not None else None
+    settings = host.facts.journal.get(SETTINGS_JOB) if host.facts is not None else None
     configuring = (
         needs_settings(view, host) and settings is not None and settings.digest == view.updates.settings and settings_stored(view, host)
     )
@@ -53,8 +53,10 @@ def earlier_update_failed(view: ClusterView, host: HostView) -> bool:
     """True if an update to other images or settings began here and did not succeed. The spec has changed since, to repair it."""
     assert host.facts is not None
     journal = host.facts.journal
-    updated = UPDATE not in journal or (host.done(INIT) and host.facts.after(INIT, UPDATE))
-    return not updated or (SETTINGS in journal and not host.done(SETTINGS) and journal[SETTINGS].digest != view.updates.settings)
+    updated = UPDATE_JOB not in journal or (host.done(INIT_SCRIPT) and host.facts.after(INIT_SCRIPT, UPDATE_JOB))
+    return not updated or (
+        SETTINGS_JOB in journal and not host.done(SETTINGS_JOB) and journal[SETTINGS_JOB].digest != view.updates.settings
+    )
 
 
 def begins_with_drain(view: ClusterView, host: HostView) -> bool:

@@ -5,19 +5,29 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import cached_property, partial
 
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
+from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.plan import Problem, Stops
 from sealcluster.core.state import MAINTENANCE
-from sealcluster.core.view import JOINED, ClusterView, HostView
-from sealcluster.rules.certificates import distrustful
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.conversion import ready_for_conversion
-from sealcluster.rules.disruption import away, cordoned, first_obstacle, max_unavailable, no_place, reason_not_to_disrupt, set_aside
+from sealcluster.rules.disruption import (
+    cordoned,
+    first_obstacle,
+    max_unavailable,
+    reason_not_to_disrupt,
+    reason_not_to_drain,
+    set_aside,
+    unavailable_hosts,
+)
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.etcd_snapshots import before_update
 from sealcluster.rules.etcd_versions import member_behind, needed_patch
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
-from sealcluster.rules.names import API_SERVER, JOIN_JOB, running_job
+from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout_gate import closed_window, missing_approval
 from sealcluster.rules.rollout_progress import begins_with_drain, earlier_update_failed, spec_changed
@@ -58,7 +68,7 @@ class Turns:
     @cached_property
     def to_reconnect(self) -> list[HostView]:
         """Hosts whose clients leave a single API server now. A restart of kubelet makes its pods unready for a moment, so they take turns."""
-        held = self._blocked or self._unapproved or self._closed
+        held = self._common_obstacle or self._unapproved or self._closed
         return [] if held else self._bound[: max_unavailable(self._view)]
 
     def choose(self) -> Iterator[tuple[HostView, str]]:
@@ -86,7 +96,7 @@ class Turns:
 
     # --- the checks, in their order -----------------------------------------------------------------------------------
     def _cluster_serves(self, _host: HostView) -> str:
-        return self._blocked
+        return self._common_obstacle
 
     def _others_are_ready(self, host: HostView) -> str:
         return next((f"node {name} to be Ready" for name in self._unready if name != host.name), "")
@@ -119,7 +129,7 @@ class Turns:
         return f"the kubelet of {self._bound[0].name} to reconnect" if self._bound and not cordoned(self._view, host) else ""
 
     def _room_to_drain(self, host: HostView) -> str:
-        return no_place(self._view, host, self._taken)
+        return reason_not_to_drain(self._view, host, self._taken)
 
     def _drain_was_forecast(self, host: HostView) -> str:
         """People are told what would block the drains before the first one begins."""
@@ -130,11 +140,11 @@ class Turns:
 
     # --- what is the same for all hosts -------------------------------------------------------------------------------
     @cached_property
-    def _blocked(self) -> str:
+    def _common_obstacle(self) -> str:
         """What every further update waits for."""
         view = self._view
         if view.leader is None or not view.cluster.reachable:
-            return API_SERVER
+            return REACHABLE_API_SERVER
         if view.adopted:
             return "the conversion to begin"
         if view.registry is None or not tree_ready(view, view.registry):
@@ -155,7 +165,7 @@ class Turns:
         view = self._view
         if view.state.balanced or not self._changed or len(view.joined_control_plane) < 2:
             return []
-        return [h for h in view.desired if h.done(JOINED) and not h.done(RECONNECT_JOB) and not view.failing(h)]
+        return [h for h in view.desired if h.done(JOIN_JOB) and not h.done(RECONNECT_JOB) and not view.failing(h)]
 
     @cached_property
     def _unready(self) -> list[str]:
@@ -175,7 +185,7 @@ class Turns:
         view = self._view
         leaving = (h for h in view.leaving if h.entry is not None and h.entry.leaving and not h.was_control_plane)
         removed = (h.name for h in leaving if h.facts is not None and view.node(h) and h.name not in view.drained)
-        taken = away(view, *(h.name for h in self._begun), *set_aside(view), *removed)
+        taken = unavailable_hosts(view, *(h.name for h in self._begun), *set_aside(view), *removed)
         for host in self._queue:
             taken.pop(host.name, None)
         return taken
@@ -200,7 +210,7 @@ def _gate_is_open(view: ClusterView, host: HostView) -> str:
 
 def _authorities_are_settled(view: ClusterView, host: HostView) -> str:
     """The change of authorities waits for updates that have begun and for silent API servers, so those do not wait."""
-    changing = distrustful(view)
+    changing = hosts_with_old_authorities(view)
     if not changing or view.updates.updating_control_plane or host.name not in view.cluster.ready_control_plane:
         return ""
     return f"{changing[0].name} to change its certificate authorities"

@@ -9,11 +9,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from sys import getsizeof
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.ops import File
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.render.cache import SizedCache
 from sealcluster.render.configs import ConfigChange, ConfigError, apply_config
 from sealcluster.render.gotemplate.budget import Budget
@@ -25,7 +27,9 @@ GROUP_AND_OTHERS = 0o077
 """Permissions to remove from files with secrets, so that only root can read them."""
 PACKED_MODE = 0o755
 """Mode of the image's files on a host. One that may be a script keeps it when text is added."""
-IMAGE, SPEC, SECRET = "image", "spec", "Secret"
+IMAGE = "image"
+SPEC = "spec"
+SECRET = "Secret"
 """Sources of a change's text. The fourth is ``ConfigMap``."""
 MAX_MERGED = 1 << 20
 """Characters of YAML that all merges of one image may read. Without this limit, a thousand small merges would take longer than a large one."""
@@ -52,7 +56,7 @@ class _CachedError:
     """Arguments of an error. The exception itself cannot be cached: its traceback grows each time it is raised."""
 
     message: str
-    reason: str
+    reason: Reason
     remedy: str
 
 
@@ -123,7 +127,7 @@ def _changes(view: ClusterView, image: ImageInfo) -> Iterable[tuple[ConfigChange
             yield ConfigChange.from_document(document), IMAGE
         except ConfigError as error:
             raise TerminalError(
-                f"reading config.yml of image {image.name}: {error}", reason="TemplateFailed", step="render", remedy="fix the image"
+                f"reading config.yml of image {image.name}: {error}", reason=Reason.TEMPLATE_FAILED, step="render", remedy="fix the image"
             ) from error
     for config in view.spec.configs:
         if config.match is None or config.match == image.name:
@@ -159,7 +163,7 @@ def _render(inputs: _Inputs, env: Mapping[str, str]) -> Texts:
         except TemplateError as error:
             raise TerminalError(
                 f"rendering {path} of image {inputs.image}: {error}",
-                reason="TemplateFailed",
+                reason=Reason.TEMPLATE_FAILED,
                 step="render",
                 remedy="fix the template in the image, or replace the file with an entry in spec.configs",
             ) from error
@@ -182,7 +186,7 @@ def _apply(inputs: _Inputs, change: ConfigChange, old: str, source: str, merged:
         by_image = source == IMAGE
         raise TerminalError(
             f"changing {change.path} of image {inputs.image} by {'its config.yml' if by_image else 'spec.configs'}: {error}",
-            reason="TemplateFailed" if by_image else "InvalidSpec",
+            reason=Reason.TEMPLATE_FAILED if by_image else Reason.INVALID_SPEC,
             step="render",
             remedy="fix the image" if by_image else "fix spec.configs",
         ) from error

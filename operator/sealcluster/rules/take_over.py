@@ -8,10 +8,10 @@ from dataclasses import replace
 from sealcluster.api import RESTORE_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.core.authorities import rotating
 from sealcluster.core.digest import digest
+from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import EncryptionRecord, Pending, RestoreRecord, RotationRecord, StateRecord
-from sealcluster.core.updates import RETURNED
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd_restore import restore_digest, snapshot_of, source_of
 from sealcluster.rules.generations import RestoreStage, released, restored_since, witnesses
@@ -61,7 +61,7 @@ def _restore_record(view: ClusterView, request_digest: str, stage: str) -> Resto
     source, snapshot = source_of(view, request), snapshot_of(view, request)
     if source is None or source.facts is None or snapshot is None:
         return RestoreRecord(request, running=True, reversible=False)
-    entries = (host.facts.journal.get(RETURNED) for host in witnesses(view) if host.facts is not None)
+    entries = (host.facts.journal.get(RETURN_JOB) for host in witnesses(view) if host.facts is not None)
     returns = any(entry is not None and entry.digest == restore_digest(view, request) for entry in entries)
     version, taken = snapshot.version if returns else "", snapshot.time - source.facts.skew
     return RestoreRecord(request, running=True, version=version, snapshot_time=taken, reversible=False)

@@ -6,6 +6,7 @@ import os
 
 import asyncssh
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.ports import Credentials
 
@@ -17,7 +18,7 @@ def unreachable(host: str, where: str, cause: str) -> TransientError:
     """The host does not answer or stopped answering."""
     return TransientError(
         f"reaching host {host} at {where}: {cause}",
-        reason="HostUnreachable",
+        reason=Reason.HOST_UNREACHABLE,
         host=host,
         remedy="check that the host is up, sshd is running and the port is reachable from here",
     )
@@ -25,7 +26,7 @@ def unreachable(host: str, where: str, cause: str) -> TransientError:
 
 def connection_lost(host: str, doing: str) -> TransientError:
     """The connection broke during a command."""
-    return TransientError(f"{doing} on host {host}: connection lost", reason="HostUnreachable", host=host)
+    return TransientError(f"{doing} on host {host}: connection lost", reason=Reason.HOST_UNREACHABLE, host=host)
 
 
 def login_failure(host: str, where: str, credentials: Credentials, error: Exception) -> SealError:
@@ -35,7 +36,7 @@ def login_failure(host: str, where: str, credentials: Credentials, error: Except
         offered = [name for name, value in kinds.items() if value]
         return TerminalError(
             f"logging in to host {host} at {where} as {credentials.user}: permission denied ({' and '.join(offered)} offered)",
-            reason="AuthenticationFailed",
+            reason=Reason.AUTHENTICATION_FAILED,
             host=host,
             remedy="check the login name (spec.ssh.user), the key or password in the credentials Secret, and the user's authorized_keys on the host",
         )
@@ -53,7 +54,7 @@ def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
     """The login succeeded, but sudo failed."""
     return TerminalError(
         f"becoming root on host {host}: sudo refused user {user}: {output or f'exit code {rc}'}",
-        reason="SudoFailed",
+        reason=Reason.SUDO_FAILED,
         host=host,
         exit_code=rc,
         output=output,
@@ -65,7 +66,7 @@ def no_shell(host: str, user: str, rc: int, output: str) -> TerminalError:
     """The login succeeded, but no command could be run."""
     return TerminalError(
         f"starting a shell on host {host}: {output or f'exit code {rc}'}",
-        reason="AuthenticationFailed",
+        reason=Reason.AUTHENTICATION_FAILED,
         host=host,
         exit_code=rc,
         output=output,
@@ -77,7 +78,7 @@ def output_limit_exceeded(host: str, doing: str, limit: int) -> TerminalError:
     """The command printed more than `limit` bytes, which none of our scripts does."""
     return TerminalError(
         f"{doing} on host {host}: the command printed more than {limit >> 20} MiB",
-        reason="AuthenticationFailed",
+        reason=Reason.AUTHENTICATION_FAILED,
         host=host,
         remedy="check the shell start-up files of the login user for output",
     )

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 
 import asyncssh
 
-from sealcluster.core.errors import TerminalError
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import HostKeyMismatch, TerminalError
 from sealcluster.core.ports import HostKeyPolicy
 from sealcluster.ssh import known_hosts
 
@@ -60,7 +61,7 @@ class Trust:
             except ValueError as error:
                 raise TerminalError(
                     f"reading known_hosts for host {host}: {error}",
-                    reason="HostKeyUnknown",
+                    reason=Reason.HOST_KEY_UNKNOWN,
                     host=host,
                     remedy="correct the known_hosts text; each line has the form `<names> <type> <base64>`",
                 ) from error
@@ -70,7 +71,7 @@ class Trust:
             except asyncssh.KeyImportError as error:
                 raise TerminalError(
                     f"reading the recorded key of host {host}: {error}",
-                    reason="HostKeyUnknown",
+                    reason=Reason.HOST_KEY_UNKNOWN,
                     host=host,
                     remedy="the recorded key must be an OpenSSH public key line",
                 ) from error
@@ -104,9 +105,9 @@ class Trust:
         fingerprint = presented.get_fingerprint() if presented else "a certificate"
         if self.keys and presented is not None:
             expected = " or ".join(key.get_fingerprint() for key in self.keys)
-            return TerminalError(
+            return HostKeyMismatch(
                 f"checking the host key of {host}: the host presented {fingerprint}, expected {expected}",
-                reason="HostKeyMismatch",
+                fingerprint,
                 host=host,
                 remedy=(
                     "this may be a man-in-the-middle attack; if the host was reinstalled, compare the fingerprint on its console"
@@ -115,7 +116,7 @@ class Trust:
             )
         return TerminalError(
             f"checking the host key of {host}: {fingerprint} is not known",
-            reason="HostKeyUnknown",
+            reason=Reason.HOST_KEY_UNKNOWN,
             host=host,
             remedy=(
                 "compare the fingerprint with `ssh-keygen -lf` on the host, then put its key into the known_hosts Secret"

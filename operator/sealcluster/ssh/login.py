@@ -8,6 +8,7 @@ from typing import Any
 
 import asyncssh
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
 
@@ -20,7 +21,7 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     if not keys and credentials.password is None and not credentials.agent:
         raise TerminalError(
             f"logging in to host {host}: the credentials contain neither a private key nor a password",
-            reason="AuthenticationFailed",
+            reason=Reason.AUTHENTICATION_FAILED,
             host=host,
             remedy="add the key ssh-privatekey or password to the credentials Secret",
         )
@@ -49,7 +50,7 @@ async def agent_keys(host: str, credentials: Credentials) -> AsyncIterator[Seque
             keys, cause = (), str(error)
         if not keys and credentials.password is None and (not credentials.private_key or _locked(credentials)):
             text, remedy = f"asking ssh-agent for the key of host {host}: {cause}", "add the key with ssh-add, or pass --key FILE"
-            raise TerminalError(text, reason="AuthenticationFailed", host=host, remedy=remedy)
+            raise TerminalError(text, reason=Reason.AUTHENTICATION_FAILED, host=host, remedy=remedy)
         yield keys
 
 
@@ -95,7 +96,7 @@ def _wrong_format(text: str) -> str:
 def _unreadable(host: str, cause: str) -> TerminalError:
     return TerminalError(
         f"reading the private key for host {host}: {cause}",
-        reason="AuthenticationFailed",
+        reason=Reason.AUTHENTICATION_FAILED,
         host=host,
         remedy="check ssh-privatekey, passphrase and ssh-certificate in the credentials Secret",
     )

@@ -9,6 +9,7 @@ from typing import Any
 
 from asyncssh.config import SSHClientConfig
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
 
@@ -32,12 +33,12 @@ def host_config(name: str, file: Path) -> HostConfig:
     try:
         found: Any = SSHClientConfig.load(None, [file], False, False, True, getpass.getuser(), (), name, ())
     except (OSError, ValueError) as error:
-        raise TerminalError(f"reading {file}: {error}", reason="InvalidSpec", remedy="correct it, or pass addresses") from error
+        raise TerminalError(f"reading {file}: {error}", reason=Reason.INVALID_SPEC, remedy="correct it, or pass addresses") from error
     jump = found.get("ProxyJump") or ""
     if found.get("ProxyCommand") or "," in jump:
         raise TerminalError(
             f"reading {file}: {name} has {'several jump hosts' if jump else 'a ProxyCommand'}, which a SealCluster cannot hold",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="use ProxyJump with one jump host",
         )
     keys = (Path(path).expanduser() for path in found.get("IdentityFile") or () if not path.endswith(".pub"))

@@ -30,8 +30,9 @@ from sealcluster.api import (
 from sealcluster.api import Failure as FailureStatus
 from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
+from sealcluster.core.host_view import HostView
+from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Action, Problem
-from sealcluster.core.view import BackupView, HostView
 from sealcluster.phases import Phase
 from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
@@ -40,7 +41,7 @@ from sealcluster.rules.clusterfile import clusterfile
 from sealcluster.rules.rollout_gate import plan_digest
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
-from sealcluster.status.report import Report, as_reason
+from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
 from sealcluster.status.timeline import advance
 
@@ -152,7 +153,7 @@ def _host(report: Report, host: HostView, problem: Problem | None, action: Actio
         address=host.address,
         roles=tuple(Role(r) for r in host.roles),
         state=_host_state(report, host, problem, report.phases[action.phase] if action else None),
-        reason=str(as_reason(problem.reason)) if problem else None,
+        reason=str(problem.reason) if problem else None,
         message=_cut(message, SHORT),
         node_ready=node.ready if node else None,
         version=_cut(node.version, MAX_VERSION) if node else None,
@@ -177,6 +178,10 @@ def _host_state(report: Report, host: HostView, problem: Problem | None, phase: 
         return HostState.UPDATING
     if view.joined(host):  # its kubelet may have yet to register the Node
         return HostState.READY if node is not None and node.ready else HostState.NOT_READY
+    return _state_before_join(host, phase)
+
+
+def _state_before_join(host: HostView, phase: Phase | None) -> HostState:
     if phase is not None and phase.host_state is not HostState.PREPARING:
         return phase.host_state
     if host.claimed:
@@ -236,7 +241,7 @@ def _failure(report: Report) -> FailureStatus | None:
 
 
 def _problem(problem: Problem, step: str, time: float) -> FailureStatus:
-    reason = as_reason(problem.reason)
+    reason = problem.reason
     return FailureStatus(
         host=problem.host or None,
         phase=problem.phase or "observe",

@@ -14,9 +14,10 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.api.status import ConditionStatus
 from sealcluster.core.conditions import ConditionValue
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import CONNECT, Action, PhasePlan, Problem
 from sealcluster.core.quorum import etcd_state
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, summarize
@@ -134,7 +135,7 @@ def make_report(
         working=None
         if view.spec.paused
         else _working(view, plans, running, found, step, waiting_for=waiting_for, standstill=bool(overdue)),
-        blocked=_blocked(problems),
+        blocked=_first_blocker(problems),
         paused=bool(view.spec.paused),
         deleting=view.deleting,
     )
@@ -148,14 +149,6 @@ def superseded(report: Report, message: str) -> Report:
     return replace(report, plans={}, running={}, problems=(problem,), assessment=Assessment(working=Cause(Reason.FENCED, message)))
 
 
-def as_reason(text: str) -> Reason:
-    """The member of the closed list of reasons. Any other text is a bug of ours and becomes InternalError."""
-    try:
-        return Reason(text)
-    except ValueError:
-        return Reason.INTERNAL_ERROR
-
-
 def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Problem, ...]:
     """Every problem once: unreachable hosts, problems that phases found, and failed actions."""
     found = [h.error for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.maintenance or h.booting))]
@@ -167,7 +160,7 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
 
 
 def _with_remedy(problem: Problem) -> Problem:
-    return replace(problem, remedy=problem.remedy or CATALOGUE[as_reason(problem.reason)].remedy)
+    return replace(problem, remedy=problem.remedy or CATALOGUE[problem.reason].remedy)
 
 
 def _step(phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], running: Mapping[str, Action]) -> Step | None:
@@ -191,39 +184,72 @@ def _working(
     waiting_for: str,
     standstill: bool,
 ) -> Cause | None:
+    """What goes on without a person; None if nothing does."""
     if view.hold is not None and view.hold.problem is not None:
         return None  # no retry helps, and a machine that was released and switched off must not hide it
-    made = view.kubeconfig is not None and all(_succeeded(view, i.name) for i in view.any_images if i.type == "application")
-    fresh = Reason.DELETING if view.deleting else (Reason.UPDATING if made else Reason.PROVISIONING)
     stuck = {p.host for p in problems if p.terminal}
-    transient = [p for p in problems if not p.terminal and (not p.host or p.host not in stuck) and not _only_down(view, p)]
+    transient = [p for p in problems if _passes(view, p, stuck)]
     if running:
-        retrying = next((p for p in transient), None)
-        last = next(iter(running.values()))  # its phase has no more actions planned; this one is about to end
-        text = str(step) if step else f"{last.host}: {last.title}" if last.host else last.title
-        return Cause(fresh, f"{text}; retrying: {retrying.message}" if retrying else text)
+        return Cause(_kind_of_work(view), _running_text(running, step, transient))
     if transient:
-        attempts = [f for f in view.failures.values() if not f.problem.terminal and not f.problem.housekeeping]
-        silent = (h.failures for h in view.hosts.values() if h.error is not None and not h.error.terminal)
-        count = max((*(f.count for f in attempts), *silent), default=0)
-        due = min((f.retry_at for f in attempts), default=view.monotonic) - view.monotonic
-        when = f", next in {max(due, 0):.0f} s" if attempts else ""
-        return Cause(Reason.PROGRESSING_WITH_RETRY, f"{transient[0].message}{f' (attempt {count}{when})' if count else ''}")
-    waiting = [a for p in plans.values() for a in p.actions if a.host not in stuck and a.key not in view.failures]
-    if any(p.cluster for p in problems if p.terminal):
+        return Cause(Reason.PROGRESSING_WITH_RETRY, transient[0].message + _attempts_text(view))
+    if any(p.cluster and p.terminal for p in problems):
         return None
-    if waiting and not standstill and not (stuck and all(_stands_still(a, stuck) for a in waiting)):
-        first = waiting[0]
-        return Cause(fresh, f"{step or first.title}: {'waiting for ' + first.waiting_for if first.waiting_for else first.title}")
-    if waiting_for:
-        return Cause(fresh, f"waiting for {waiting_for}")
-    return None
+    if not standstill and (first := _next_action(view, plans, stuck)) is not None:
+        doing = f"waiting for {first.waiting_for}" if first.waiting_for else first.title
+        return Cause(_kind_of_work(view), f"{step or first.title}: {doing}")
+    return Cause(_kind_of_work(view), f"waiting for {waiting_for}") if waiting_for else None
+
+
+def _kind_of_work(view: ClusterView) -> Reason:
+    if view.deleting:
+        return Reason.DELETING
+    applications = (image for image in view.any_images if image.type == "application")
+    created = view.kubeconfig is not None and all(_succeeded(view, image.name) for image in applications)
+    return Reason.UPDATING if created else Reason.PROVISIONING
+
+
+def _passes(view: ClusterView, problem: Problem, stuck: AbstractSet[str]) -> bool:
+    """True if a retry may end the problem. `stuck`: hosts that need a person."""
+    if problem.terminal or (problem.host and problem.host in stuck):
+        return False
+    return not _only_down(view, problem)
+
+
+def _running_text(running: Mapping[str, Action], step: Step | None, transient: Sequence[Problem]) -> str:
+    if step is not None:
+        text = str(step)
+    else:  # its phase has no more actions planned; this one is about to end
+        last = next(iter(running.values()))
+        text = f"{last.host}: {last.title}" if last.host else last.title
+    return f"{text}; retrying: {transient[0].message}" if transient else text
+
+
+def _attempts_text(view: ClusterView) -> str:
+    """How often something has failed, and when an action is tried next; empty if nothing was counted."""
+    failed = [f for f in view.failures.values() if not f.problem.terminal and not f.problem.housekeeping]
+    silent = (h.failures for h in view.hosts.values() if h.error is not None and not h.error.terminal)
+    count = max((*(f.count for f in failed), *silent), default=0)
+    if not count:
+        return ""
+    if not failed:
+        return f" (attempt {count})"
+    due = min(f.retry_at for f in failed) - view.monotonic
+    return f" (attempt {count}, next in {max(due, 0):.0f} s)"
+
+
+def _next_action(view: ClusterView, plans: Mapping[str, PhasePlan], stuck: AbstractSet[str]) -> Action | None:
+    """The first planned action, unless all of them wait for hosts that need a person."""
+    waiting = [a for p in plans.values() for a in p.actions if a.host not in stuck and a.key not in view.failures]
+    if stuck and all(_stands_still(action, stuck) for action in waiting):
+        return None
+    return next(iter(waiting), None)
 
 
 def _unhealthy(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
     """The first thing that prevents Ready although everything is applied; empty if nothing does. A refused spec needs a person."""
-    if view.unhealthy:
-        return view.unhealthy
+    if view.first_unhealthy:
+        return view.first_unhealthy
     return next(
         (f"the condition {kind.value}" for kind in HEALTH if kind is not C.SPEC_VALID and details[kind].status is not ConditionStatus.TRUE),
         "",
@@ -248,14 +274,14 @@ def _only_down(view: ClusterView, problem: Problem) -> bool:
     return problem.host in view.cluster.nodes or not view.cluster.reachable
 
 
-def _blocked(problems: tuple[Problem, ...]) -> Cause | None:
+def _first_blocker(problems: tuple[Problem, ...]) -> Cause | None:
     terminal = [p for p in problems if p.terminal]
     if not terminal:
         return None
-    terminal.sort(key=lambda p: (CATALOGUE[as_reason(p.reason)].nature is Nature.AWAITED, not p.cluster))
+    terminal.sort(key=lambda p: (CATALOGUE[p.reason].nature is Nature.AWAITED, not p.cluster))
     more = f" (and {len(terminal) - 1} more)" if len(terminal) > 1 else ""
     remedy = f"; {terminal[0].remedy}" if terminal[0].remedy else ""
-    return Cause(as_reason(terminal[0].reason), f"{terminal[0].message}{remedy}{more}")
+    return Cause(terminal[0].reason, f"{terminal[0].message}{remedy}{more}")
 
 
 def _details(
@@ -275,7 +301,7 @@ def _details(
                 details[kind] = ConditionValue.unknown(message="cannot be judged before the cluster images are available")
     by_condition: dict[C, list[Problem]] = {}
     for problem in problems:
-        entry = CATALOGUE[as_reason(problem.reason)]
+        entry = CATALOGUE[problem.reason]
         host = view.hosts.get(problem.host)
         of_control_plane = entry.condition is C.WORKERS_READY and host is not None and host.is_control_plane
         condition = C.CONTROL_PLANE_HEALTHY if of_control_plane else entry.condition
@@ -285,7 +311,7 @@ def _details(
         first = min(found, key=lambda p: not p.terminal)
         more = f" (and {len(found) - 1} more)" if len(found) > 1 else ""
         bad = ConditionValue.true if kind is C.DRIFTED else ConditionValue.false  # the only condition that is good when False
-        details[kind] = bad(as_reason(first.reason), f"{first.message}; {first.remedy}{more}")
+        details[kind] = bad(first.reason, f"{first.message}; {first.remedy}{more}")
     return details
 
 

@@ -14,7 +14,7 @@ from sealcluster.api import (
 from sealcluster.core.authorities import rotating
 from sealcluster.core.requests import REQUESTS, latest, refusal_of
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.certificates import distrustful
+from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.etcd_snapshots import open_request
 from sealcluster.rules.requests import requested
 from sealcluster.status.conditions import shorten
@@ -45,7 +45,7 @@ def _state(view: ClusterView, annotation: str) -> RequestState:
             return RequestState.ABORTED
         running = record.restore.running
     elif annotation == ROTATE_AUTHORITIES_ANNOTATION:
-        running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(distrustful(view))
+        running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(hosts_with_old_authorities(view))
     elif annotation == ROTATE_ENCRYPTION_KEY_ANNOTATION:
         running = bool(record.encryption.key)
     else:

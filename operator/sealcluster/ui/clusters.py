@@ -20,29 +20,29 @@ MAX_READ_SHARE = 0.05
 """Maximum share of the time that is spent on reading."""
 
 
-class Snapshot:
+class VisibleClusters:
     """All SealClusters that somebody may see, at one time."""
 
     def __init__(self, clusters: Iterable[Cluster] = ()) -> None:
         self.clusters = {(cluster.namespace, cluster.name): cluster for cluster in clusters}
-        self._parts: dict[frozenset[str], Snapshot] = {}
+        self._parts: dict[frozenset[str], VisibleClusters] = {}
 
     @property
     def namespaces(self) -> frozenset[str]:
         """Namespaces with SealClusters."""
         return frozenset(namespace for namespace, _ in self.clusters)
 
-    def only(self, namespaces: frozenset[str]) -> Snapshot:
+    def only(self, namespaces: frozenset[str]) -> VisibleClusters:
         """The part in these namespaces. Viewers with equal rights get the same object."""
         if namespaces >= self.namespaces:
             return self
         if namespaces not in self._parts:
-            self._parts[namespaces] = Snapshot(c for c in self.clusters.values() if c.namespace in namespaces)
+            self._parts[namespaces] = VisibleClusters(c for c in self.clusters.values() if c.namespace in namespaces)
         return self._parts[namespaces]
 
-    def updated(self, found: Iterable[Cluster]) -> Snapshot:
+    def updated(self, found: Iterable[Cluster]) -> VisibleClusters:
         """The next snapshot. Keeps clusters that have not changed, and returns this one if none has."""
-        fresh = Snapshot(found)
+        fresh = VisibleClusters(found)
         for key, cluster in fresh.clusters.items():
             known = self.clusters.get(key)
             if known is not None and known.version == cluster.version:
@@ -54,7 +54,7 @@ class Snapshot:
 class Reader(Protocol):
     """What one viewer may read."""
 
-    async def clusters(self) -> Snapshot:
+    async def clusters(self) -> VisibleClusters:
         """The SealClusters that the viewer may see now."""
         ...
 
@@ -73,12 +73,12 @@ class KubeReader:
     def __init__(self, client: KubeClient, namespaces: Sequence[str] = ()) -> None:
         self._client = client
         self._namespaces = namespaces
-        self._snapshot = Snapshot()
+        self._snapshot = VisibleClusters()
         self._problem: SealError | None = None
         self._due = float("-inf")
         self._reading = asyncio.Lock()
 
-    async def clusters(self) -> Snapshot:
+    async def clusters(self) -> VisibleClusters:
         """All SealClusters, as they were at most some seconds ago. Raises SealError if the last read failed."""
         async with self._reading:
             start = time.monotonic()

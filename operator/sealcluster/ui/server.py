@@ -22,6 +22,7 @@ from weakref import WeakKeyDictionary
 
 from aiohttp import web
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.kube.errors import Refused
 from sealcluster.status.conditions import moment
@@ -286,7 +287,7 @@ def _load_certificate(context: ssl.SSLContext, folder: Path) -> None:
     except OSError as error:  # ssl.SSLError is one too
         raise TerminalError(
             f"loading the certificate of the live page from {folder}: {error}",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="provide tls.crt and tls.key in PEM",
         ) from error
 

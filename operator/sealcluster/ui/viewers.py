@@ -22,7 +22,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Refused
 from sealcluster.kube.resources import ACCESS_REVIEWS, SEALCLUSTERS
 from sealcluster.kube.transport import Transport
-from sealcluster.ui.clusters import KubeReader, Reader, Snapshot
+from sealcluster.ui.clusters import KubeReader, Reader, VisibleClusters
 from sealcluster.ui.view import Cluster
 
 REMEMBER_ALLOWED = 30.0
@@ -62,7 +62,7 @@ class Viewers:
             raise _unauthorized("Sign in with a token of the management cluster.")
         return _Viewer(self, token)
 
-    async def visible(self, token: str) -> Snapshot:
+    async def visible(self, token: str) -> VisibleClusters:
         """The SealClusters in namespaces in which the viewer may list them. Raises web.HTTPUnauthorized if the token is not valid."""
         key = hashlib.sha256(token.encode()).digest()
         answers = self._answers.get(key, {})
@@ -106,7 +106,7 @@ class _Viewer:
         self._viewers = viewers
         self._token = token
 
-    async def clusters(self) -> Snapshot:
+    async def clusters(self) -> VisibleClusters:
         """The SealClusters that the viewer may see."""
         return await self._viewers.visible(self._token)
 

@@ -61,7 +61,7 @@ def _apply(where: Any, last: str, step: dict[str, Any]) -> None:
 
 
 def copied(value: T) -> T:
-    """Copy nested dicts and lists. Faster than `copy.deepcopy`, which took most of the time when a large world was created."""
+    """Copy nested dicts and lists. Faster than `copy.deepcopy`, which took most of the time when a large cluster was created."""
     if isinstance(value, dict):
         return {key: copied(inner) for key, inner in value.items()}  # type: ignore[return-value]  # still a dict
     if isinstance(value, list):

@@ -1,1 +1,1 @@
-"""Models of machines, networks, clusters and registries, one per module. `world.ModelWorld` combines them."""
+"""Models of machines, networks, clusters and registries, one per module. `model.Model` combines them."""

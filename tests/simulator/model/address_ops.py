@@ -12,14 +12,14 @@ from simulator.model.restart_ops import RESTARTING, leave
 @simulates(MoveHost, seconds=(2.0, 15.0))
 async def move_host(run: Execution, op: MoveHost) -> None:
     """It is a violation if the machine lacks the address or a certificate for it, or if its stop costs a working cluster the quorum."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     if op.api_name and op.addresses[0] not in certificate_texts.read(machine.files.text(f"{PKI}/etcd/peer.crt"))["sans"]:
-        run.world.violate(f"{machine.name}: etcd has no certificate for {op.addresses[0]}")
+        run.model.violate(f"{machine.name}: etcd has no certificate for {op.addresses[0]}")
     served = kube is not None and len(kube.etcd.voters()) > 2 and planes.etcd_healthy(machine, kube, run.now)
     leave(run, etcd=True)
     if served and kube is not None and not kube.etcd.quorum():
-        run.world.violate(f"{machine.name}: its move cost etcd the quorum")
+        run.model.violate(f"{machine.name}: its move cost etcd the quorum")
     await run.spend(0.8)
     machine.files.write(KUBELET_FLAGS, f"--node-ip={','.join(op.addresses)}".encode())
     if op.api_name and machine.hosts_copy is not None:
@@ -41,8 +41,8 @@ async def redirect_peers(run: Execution, op: RedirectPeers) -> None:
 async def restart_host_pods(run: Execution) -> None:
     """It is a violation if the pods would start with the former address of their Node."""
     machine = run.machine
-    kube = run.world.control_planes.of(machine)
+    kube = run.model.control_planes.of(machine)
     node = kube.nodes.get(machine.name) if kube is not None else None
     if kube is not None and node is not None and not kube.former_etcd and not node.addresses.issuperset(machine.node_ips):
-        run.world.violate(f"{machine.name}: its pods restart before its Node has the new address")
+        run.model.violate(f"{machine.name}: its pods restart before its Node has the new address")
     await run.spend(1.0)

@@ -25,11 +25,11 @@ async def request_kubelet_certificates(run: Execution, op: RequestKubeletCertifi
 @simulates(InstallKubeletCertificates, seconds=(1.0, 5.0))
 async def install_kubelet_certificates(run: Execution, op: InstallKubeletCertificates) -> None:
     """Install certificates for the new keys and restart kubelet."""
-    machine, kube = run.machine, run.world.control_planes.of(run.machine)
+    machine, kube = run.machine, run.model.control_planes.of(run.machine)
     if kube is None or not machine.files.exists(KUBELET_KEYS):
         raise Failed(66, "installing the kubelet's certificates: their keys are not on the host")
     await run.spend(0.5)
-    run.world.control_planes.by_ca[op.ca] = kube
+    run.model.control_planes.by_ca[op.ca] = kube
     machine.files.write(KUBELET_CERTIFICATE, op.certificates["client"].encode(), 0o600)
     for file in op.files:
         machine.files.write(file.path, file.content, file.mode)
@@ -52,11 +52,11 @@ async def connect_kubelet(run: Execution, op: ConnectKubelet) -> None:
 @simulates(TrustAuthorities, seconds=(5.0, 30.0))
 async def trust_authorities(run: Execution, op: TrustAuthorities) -> None:
     """Change a control-plane host to other CAs."""
-    machine, kube = run.machine, run.world.control_planes.of(run.machine)
+    machine, kube = run.machine, run.model.control_planes.of(run.machine)
     if kube is None:
         raise Failed(1, f"{PKI}/ca.crt: No such file or directory")
     await run.spend(0.2)
-    run.world.control_planes.by_ca[op.ca] = kube
+    run.model.control_planes.by_ca[op.ca] = kube
     for file in op.files:
         machine.files.write(file.path, file.content, file.mode)
     machine.files.write(KUBELET_AUTHORITY, op.ca.encode())

@@ -78,7 +78,7 @@ def _tree(images: tuple[str, ...], arch: str, content: dict[str, bytes]) -> Regi
 
 
 def with_layers(built: Built) -> Built:
-    """The same image with a layer for each container image. Most stories do without: each blob is one more effect to crash at."""
+    """The same image with a layer for each container image. Most scenarios do without: each blob is one more effect to crash at."""
     content, tree = dict(built.content), built.info.registry
     for name, tag in tree.tags():
         data = container_layer(f"{name}:{tag}", built.info.arch)

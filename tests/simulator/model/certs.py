@@ -65,9 +65,9 @@ class ModelCerts:
         self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
     ) -> dict[str, str]:
         """Sign the requests of a kubelet."""
-        life = {"begins": now, "expires": now + policy.validity_seconds}
+        validity = {"begins": now, "expires": now + policy.validity_seconds}
         return {
-            name: certificate_texts.write("CERTIFICATE", name=name, node=node.name, **self._signature(pki, name), **life)
+            name: certificate_texts.write("CERTIFICATE", name=name, node=node.name, **self._signature(pki, name), **validity)
             for name in requests
         }
 

@@ -51,7 +51,7 @@ def read_parts(run: Execution, digests: tuple[str, ...]) -> list[bytes]:
     lacking = [d for d in digests if d not in run.machine.store]
     if lacking:
         raise Failed(1, f"{lacking[0][:12]}: not in the store")
-    return [run.world.content[d] for d in digests]
+    return [run.model.content[d] for d in digests]
 
 
 @simulates(InstallRootfs, seconds=(2.0, 12.0))
@@ -91,7 +91,7 @@ async def fetch_parts(run: Execution, op: FetchParts) -> None:
             raise Failed(1, f"GET /v2/{op.repository}/blobs/sha256:{digest[:12]}: 404 blob unknown")
         if run.machine.files.full:
             raise Failed(1, "wget: write error: No space left on device")
-        run.machine.store[digest] = len(run.world.content[digest])
+        run.machine.store[digest] = len(run.model.content[digest])
 
 
 @simulates(OfferParts, seconds=(0.1, 1.0))
@@ -126,7 +126,7 @@ async def exchange_parts(run: Execution, op: ExchangeParts) -> None:
         if source.sends_wrong_pieces:
             wrong.add(source.name)
         elif _source(run, op.offer, source.address) is source and _has(source, part):
-            machine.store[part], waited = len(run.world.content[part]), 0.0
+            machine.store[part], waited = len(run.model.content[part]), 0.0
 
 
 def _has(source: Machine, part: str) -> bool:
@@ -136,7 +136,7 @@ def _has(source: Machine, part: str) -> bool:
 
 def _source(run: Execution, offer: OfferParts, address: str) -> Machine | None:
     """The machine at this address, if it offers parts to this one."""
-    network = run.world.network
+    network = run.model.network
     source = network.target(run.machine, address) if address else None
     if source is None or source.offers is None or source.offered_port(run.now) != offer.port or source.offers.token != offer.token:
         return None
@@ -147,7 +147,7 @@ def _source(run: Execution, offer: OfferParts, address: str) -> Machine | None:
 
 
 def _registry(run: Execution, name: str, port: int, username: str, password: str) -> Tree:
-    network = run.world.network
+    network = run.model.network
     address = network.resolve(run.machine, name)
     server: Machine | None = network.target(run.machine, address) if address is not None else None
     if server is None or not server.units.active("registry") or port != server.registry.port:
@@ -214,7 +214,7 @@ async def pull_images(run: Execution, op: PullImages) -> None:
         _pull(run, image)
         if not known:
             layer = hashlib.sha256(container_layer(image, machine.hardware.arch)).hexdigest()
-            run.world.ledger.layers_pulled[image] += layer not in op.layers or layer not in machine.store
+            run.model.ledger.layers_pulled[image] += layer not in op.layers or layer not in machine.store
     for layer in op.layers:
         machine.store.pop(layer, None)
 
@@ -243,7 +243,7 @@ def _mirror(run: Execution) -> Tree:
     if not mirrors:
         raise Failed(1, "crictl: no mirror is configured")
     name, _, port = mirrors[0].rpartition(":")
-    network = run.world.network
+    network = run.model.network
     address = network.resolve(run.machine, name)
     server = network.target(run.machine, address) if address is not None else None
     if server is None or not server.units.active("registry") or int(port) != server.registry.port:

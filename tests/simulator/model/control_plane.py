@@ -55,7 +55,7 @@ def _addresses(text: str) -> tuple[str, ...]:
 
 @dataclass
 class ControlPlanes:
-    """All clusters of the world, and questions about their running processes."""
+    """All clusters of the model, and questions about their running processes."""
 
     network: Network
     pods: StaticPods

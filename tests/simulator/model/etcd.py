@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from sealcluster.core.facts import EtcdMember as MemberFacts
+from sealcluster.core.facts import ObservedMember as MemberFacts
 
 
 class EtcdRefused(Exception):

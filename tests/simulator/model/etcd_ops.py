@@ -34,7 +34,7 @@ CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "setting
 @simulates(TakeSnapshot, seconds=(1.0, 60.0))
 async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     """Save a snapshot and prove it. Older ones are deleted only after a success."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     if kube is None or not planes.etcd_healthy(machine, kube, run.now):
         raise Failed(69, "taking a snapshot of etcd: etcd does not run on this host")
@@ -50,7 +50,7 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     known = (snapshot, *machine.snapshots)
     machine.snapshots = tuple(s for place, s in enumerate(known) if place < op.keep or s.number in op.spared)
     machine.snapshot_contents[snapshot.revision] = content
-    run.world.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content
+    run.model.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content
 
 
 @simulates(StopControlPlane, seconds=(1.0, 40.0))
@@ -59,7 +59,7 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
     machine = run.machine
     if op.version and version_in(machine.manifest_copies["kube-apiserver.yaml"].decode()) != op.version:
         if op.version not in machine.previous_manifests:
-            run.world.violate(f"{machine.name}: it has no static pods of {op.version}")
+            run.model.violate(f"{machine.name}: it has no static pods of {op.version}")
             raise Failed(1, f"stopping the control plane: restoring the static pods of {op.version} failed")
         machine.manifest_copies, machine.healthy_manifests = dict(machine.previous_manifests[op.version]), {}
     for name in sorted(CONTROL_PLANE_MANIFESTS):
@@ -68,9 +68,9 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
         machine.aside[name] = content
         machine.files.remove(f"{MANIFESTS}/{name}")
         await run.spend(0.2)
-    run.world.pods.sync(machine, run.now)
+    run.model.pods.sync(machine, run.now)
     if not machine.units.active("kubelet"):
-        run.world.pods.kill(machine)
+        run.model.pods.kill(machine)
     await run.spend(0.2)
 
 
@@ -107,7 +107,7 @@ async def resume_control_plane(run: Execution, _op: ResumeControlPlane) -> None:
 @simulates(RestoreSnapshot, seconds=(1.0, 20.0))
 async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     """Make a new etcd cluster with one member. It is a violation if another member of the old one still runs."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     assert kube is not None
     await run.spend(1.0)
@@ -116,8 +116,8 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     restore, content = machine.prepared or ("", {})
     if restore != run.job.digest:
         content = _read_snapshot(run, op.revision)
-    if old := [m.name for m in kube.etcd.members.values() if planes.etcd_runs(run.world.machine(m.machine), m, run.now)]:
-        run.world.violate(f"{machine.name}: etcd is restored while it runs on {', '.join(old)}")
+    if old := [m.name for m in kube.etcd.members.values() if planes.etcd_runs(run.model.machine(m.machine), m, run.now)]:
+        run.model.violate(f"{machine.name}: etcd is restored while it runs on {', '.join(old)}")
     kube.etcd.content = {name: getattr(kube, name) for name in CONTENT}
     kube.former_etcd.append(kube.etcd)
     for name, value in content.items():
@@ -134,7 +134,7 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
 async def start_member(run: Execution, op: StartEtcdMember) -> None:
     """Start etcd as a new member. Each minor version of Kubernetes has another one of etcd here."""
     machine = run.machine
-    kube = run.world.control_planes.of(machine)
+    kube = run.model.control_planes.of(machine)
     url = f"https://{machine.address}:2380"
     known = {m.peer_url: m for m in kube.etcd.members.values()} if kube is not None else {}
     if kube is None or url not in known or {peer for _, peer in op.members} != set(known):
@@ -144,7 +144,7 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
     if machine.aside:
         image = max(_image_in(machine.aside["etcd.yaml"]), op.image, key=_minor)
         if _minor(image) < kube.etcd.version:
-            run.world.violate(f"{machine.name}: {image} cannot join an etcd cluster of a newer version")
+            run.model.violate(f"{machine.name}: {image} cannot join an etcd cluster of a newer version")
         machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
         manifest = f"# cluster {kube.etcd.id}\n    image: {image}\n".encode()
         machine.aside["etcd.yaml"] = machine.manifest_copies["etcd.yaml"] = manifest
@@ -156,7 +156,7 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
 @simulates(RefreshConfiguration, seconds=(1.0, 10.0))
 async def refresh_configuration(run: Execution, op: RefreshConfiguration) -> None:
     """Write kubeadm's configuration into the cluster."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     read_parts(run, op.parts)
     await run.spend(1.0)

@@ -9,8 +9,8 @@ from typing import TypeVar
 
 from sealcluster.core.ops import Job, Op
 from simulator.model.machine import Machine
+from simulator.model.model import Model
 from simulator.model.timing import RANGES
-from simulator.model.world import ModelWorld
 
 MODELS: dict[type[Op], Callable[..., Awaitable[None]]] = {}
 
@@ -39,7 +39,7 @@ class Failed(Exception):
 class Execution:
     """Context for the implementation of an operation."""
 
-    world: ModelWorld
+    model: Model
     machine: Machine
     job: Job
     log: list[str] = field(default_factory=list)
@@ -53,7 +53,7 @@ class Execution:
     @property
     def now(self) -> float:
         """Correct Unix time in seconds."""
-        return self.world.now()
+        return self.model.now()
 
     @property
     def owner(self) -> str:
@@ -62,7 +62,7 @@ class Execution:
 
     async def spend(self, share: float, kind: str = "") -> None:
         """Wait for this share of the operation's duration."""
-        seconds = self.world.timing.sample(kind or self.kind, self.machine.name)
+        seconds = self.model.timing.sample(kind or self.kind, self.machine.name)
         await asyncio.sleep(seconds * share * self.machine.slow)
 
     async def until(self, limit: float, what: str, holds: Callable[[], bool]) -> None:

@@ -12,7 +12,7 @@ from simulator.model.machine import KUBELET_CERTIFICATE, PKI, Machine
 API_SERVER_CERTIFICATE = f"{PKI}/apiserver.crt"
 ETCD_CERTIFICATE = f"{PKI}/etcd/server.crt"
 ROTATION = 0.8
-"""Part of its life after which a kubelet asks for the next client certificate."""
+"""Part of its validity after which a kubelet asks for the next client certificate."""
 
 
 @lru_cache(maxsize=1024)
@@ -33,16 +33,16 @@ def rotate_kubelet_certificate(machine: Machine, machines: Iterable[Machine], no
     """Catch up with the renewals that the kubelet has made by itself since the last call. Years may have passed."""
     pem = machine.files.text(KUBELET_CERTIFICATE)
     begins, expires = _life(pem)
-    life = expires - begins
-    if now < begins + ROTATION * life:
+    validity = expires - begins
+    if now < begins + ROTATION * validity:
         return
     servers = [m for m in machines if m.powered and m.files.exists(API_SERVER_CERTIFICATE)]
     last_chance = min(now, max((ends(m, API_SERVER_CERTIFICATE) for m in servers), default=0.0))
     renewed = begins
-    while (asks := max(renewed + ROTATION * life, machine.units.since("kubelet"))) <= min(last_chance, renewed + life):
+    while (asks := max(renewed + ROTATION * validity, machine.units.since("kubelet"))) <= min(last_chance, renewed + validity):
         renewed = asks
     if renewed != begins and not machine.files.full:
-        content = certificate_texts.read(pem) | {"begins": renewed, "expires": renewed + life}
+        content = certificate_texts.read(pem) | {"begins": renewed, "expires": renewed + validity}
         signer = certificate_texts.identity(servers[-1].files.text(f"{PKI}/ca.crt"))
         if signer != content["issuer"]:
             content |= {"issuer": signer, "link": ""}

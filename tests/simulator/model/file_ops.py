@@ -44,7 +44,7 @@ async def claim(run: Execution, op: Claim) -> None:
     if op.hostname is not None:
         run.machine.hostname = op.hostname
     run.machine.owner = Owner(op.cluster_id, op.name)
-    if op.adopted and (kube := run.world.control_planes.of(run.machine)) is not None:
+    if op.adopted and (kube := run.model.control_planes.of(run.machine)) is not None:
         kubeadm.copy_manifests(run.machine)
         kube.owner = op.cluster_id
 
@@ -61,7 +61,7 @@ async def write_hosts(run: Execution, op: WriteHosts) -> None:
 async def hold_address(run: Execution, op: HoldAddress) -> None:
     """Install the service that holds the control plane's address, or remove it."""
     machine = run.machine
-    if op.unused and run.world.network.at(op.address) is not None:
+    if op.unused and run.model.network.at(op.address) is not None:
         raise Failed(1, f"giving the control plane the address {op.address}: another machine has it")
     if op.address:
         await put_files(run, PutFiles(tuple(File(path, op.address.encode()) for path in ADDRESS_FILES)))
@@ -84,7 +84,7 @@ async def run_script(run: Execution, op: RunScript) -> None:
         now = {path: run.machine.files.sha256(path) for path in run.machine.managed}
         run.machine.managed = {path: digest for path, digest in now.items() if digest is not None}
         if op.joined:
-            if run.world.pods.kubelets.get(run.machine.name) != run.machine.files.text("/usr/bin/kubelet"):
+            if run.model.pods.kubelets.get(run.machine.name) != run.machine.files.text("/usr/bin/kubelet"):
                 leave(run, etcd=True)
                 run.machine.files.remove(RESTARTING)
             run.machine.units.start("kubelet", run.now)
@@ -131,7 +131,7 @@ async def generate_csrs(run: Execution, op: GenerateCSRs) -> None:
         raise Failed(127, f"{op.root}/bin/kubeadm: No such file or directory")
     for file in op.authorities:
         machine.files.write(file.path, file.content, file.mode)
-    run.world.ledger.ca_certificates.setdefault(run.owner, set()).add(machine.files.text(f"{PKI}/ca.crt"))
+    run.model.ledger.ca_certificates.setdefault(run.owner, set()).add(machine.files.text(f"{PKI}/ca.crt"))
     await run.spend(0.5)
     lines = []
     for name in (*certificate_texts.LEAVES, *certificate_texts.MORE_LEAVES):
@@ -172,22 +172,22 @@ async def install_certificates(run: Execution, op: InstallCertificates) -> None:
 @simulates(EtcdMember, seconds=(0.2, 2.0))
 async def etcd_member(run: Execution, op: EtcdMember) -> None:
     """``etcdctl member remove``, ``promote``, ``update`` or ``add`` through the member on this machine."""
-    planes = run.world.control_planes
+    planes = run.model.control_planes
     kube = planes.of(run.machine)
     if kube is None or not planes.etcd_healthy(run.machine, kube, run.now):
         raise Failed(1, "etcdctl: context deadline exceeded")
-    with run.world.changing_members(kube, run.machine.name):
+    with run.model.changing_members(kube, run.machine.name):
         await run.spend(1.0)
         member = kube.etcd.members.get(op.member_id)
         try:
             if op.action == "remove" and member is not None:
                 kube.etcd.remove(op.member_id)
                 if not kube.etcd.quorum():
-                    run.world.violate(f"{run.machine.name}: removing etcd member {op.member_id} cost the quorum")
+                    run.model.violate(f"{run.machine.name}: removing etcd member {op.member_id} cost the quorum")
             elif op.action == "update" and member is not None:
                 kube.etcd.update(member, op.url)
             elif op.action == "add":
-                other = run.world.network.at(op.member_id.removeprefix("https://").rpartition(":")[0])
+                other = run.model.network.at(op.member_id.removeprefix("https://").rpartition(":")[0])
                 assert other is not None
                 kube.etcd.add("", op.member_id, other.name, learner=True)
             elif op.action == "promote" and member is None:
@@ -200,10 +200,10 @@ async def etcd_member(run: Execution, op: EtcdMember) -> None:
 
 def _end_cluster(run: Execution) -> None:
     """Releasing the only machine of a cluster ends that cluster, so `kubeadm init` may succeed again elsewhere."""
-    kube = run.world.control_planes.of(run.machine)
+    kube = run.model.control_planes.of(run.machine)
     alone = kube is not None and all(node.machine == run.machine.name for node in kube.nodes.values())
-    if alone and run.world.ledger.init_successes[run.owner] > 0 and run.owner not in run.world.deleting:
-        run.world.ledger.init_successes[run.owner] -= 1
+    if alone and run.model.ledger.init_successes[run.owner] > 0 and run.owner not in run.model.deleting:
+        run.model.ledger.init_successes[run.owner] -= 1
 
 
 @simulates(Reboot, seconds=(0.05, 0.3))
@@ -213,23 +213,23 @@ async def reboot(run: Execution, op: Reboot) -> None:
     if run.machine.installing:
         raise Failed(1, "rebooting: a program blocks it, such as a package manager (systemd-inhibit --list)")
     if run.machine.boot_id == op.boot_id:
-        kube = run.world.control_planes.of(run.machine)
+        kube = run.model.control_planes.of(run.machine)
         had_quorum = kube is not None and kube.etcd.quorum() and not all(map(kube.etcd.alive, kube.etcd.voters()))
         leave(run, etcd=True)
         if kube is not None and had_quorum and not kube.etcd.quorum() and len(kube.etcd.voters()) > 1:
-            run.world.violate(f"{run.machine.name}: its reboot costs etcd its quorum")
-        run.world.spawn(_reboot_later(run, op.boot_id), f"reboot-{run.machine.name}")
+            run.model.violate(f"{run.machine.name}: its reboot costs etcd its quorum")
+        run.model.spawn(_reboot_later(run, op.boot_id), f"reboot-{run.machine.name}")
 
 
 async def _reboot_later(run: Execution, boot_id: str) -> None:
-    kube = run.world.control_planes.of(run.machine)
+    kube = run.model.control_planes.of(run.machine)
     await asyncio.sleep(2.0)
     if run.machine.boot_id != boot_id or not run.machine.powered or run.machine.installing:
         return
     others = [n for n in kube.nodes.values() if n.name != run.machine.name and n.ready and not n.unschedulable] if kube else []
     if kube and not kube.nodes[run.machine.name].unschedulable and any(CONTROL_PLANE_TAINT not in n.taints for n in others):
-        run.world.violate(f"{run.machine.name}: rebooted under its pods")
-    run.world.reboot(run.machine)
+        run.model.violate(f"{run.machine.name}: rebooted under its pods")
+    run.model.reboot(run.machine)
 
 
 @simulates(StartUnits, seconds=(0.2, 2.0))
@@ -244,16 +244,16 @@ async def start_units(run: Execution, op: StartUnits) -> None:
 @simulates(RestartPods, seconds=(0.2, 2.0))
 async def restart_pods(run: Execution, op: RestartPods) -> None:
     """Restart containers of static pods, and wait until they answer."""
-    world, machine = run.world, run.machine
-    for other in world.machines.values():
+    model, machine = run.model, run.machine
+    for other in model.machines.values():
         same = other is not machine and other.owner is not None and other.owner.cluster_id == run.owner
         if same and any(job.kind == run.kind for job in other.jobs.running()):
-            world.violate(f"{machine.name}: controllers are restarted while those of {other.name} are")
+            model.violate(f"{machine.name}: controllers are restarted while those of {other.name} are")
     await run.spend(0.5)
     for name in op.containers:
-        world.pods.restart(machine, f"{name}.yaml", run.now)
+        model.pods.restart(machine, f"{name}.yaml", run.now)
     await run.until(
-        360, "restarting the control plane", lambda: all(world.pods.answers(machine, f"{n}.yaml", run.now) for n in op.containers)
+        360, "restarting the control plane", lambda: all(model.pods.answers(machine, f"{n}.yaml", run.now) for n in op.containers)
     )
     await run.spend(0.5)
 

@@ -11,19 +11,19 @@ from sealcluster.core.ops import PrepareConversion, RefreshImages, ReleaseHost
 from simulator.model import certificate_texts, content_ops, etc_hosts, kubeadm
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import KUBELET_CONF, MANIFESTS, PKI, Machine
+from simulator.model.model import Model
 from simulator.model.registry import Registry
 from simulator.model.shell import MIRRORS
-from simulator.model.world import ModelWorld
 
 
-def disown(world: ModelWorld, cluster_id: str, network: dict[str, str]) -> None:
+def disown(model: Model, cluster_id: str, network: dict[str, str]) -> None:
     """Turn a cluster of SealCluster into one of plain kubeadm: no records, no registry, and workers that use the first host."""
-    kube = world.kube_of(cluster_id)
+    kube = model.kube_of(cluster_id)
     assert kube is not None
     stored = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "networking": network}
     kube.cluster_configuration = yaml.safe_dump(stored)
-    world.ledger.ca_certificates.clear()
-    machines = [world.machine(node.machine) for node in kube.nodes.values()]
+    model.ledger.ca_certificates.clear()
+    machines = [model.machine(node.machine) for node in kube.nodes.values()]
     first = next(machine for machine in machines if machine.files.exists(f"{MANIFESTS}/etcd.yaml"))
     for machine in machines:
         machine.release()
@@ -34,16 +34,16 @@ def disown(world: ModelWorld, cluster_id: str, network: dict[str, str]) -> None:
         machine.managed, machine.manifest_copies, machine.hosts_copy, machine.registry, machine.store = {}, {}, None, Registry(), {}
         server = machine if machine.files.exists(f"{MANIFESTS}/etcd.yaml") else first
         machine.files.force(etc_hosts.PATH, f"{etc_hosts.base(machine.hostname)}{server.address} {kube.domain}\n".encode())
-        world.pods.sync(machine, world.now())
+        model.pods.sync(machine, model.now())
 
 
-def look(world: ModelWorld, machine: Machine, facts: HostFacts) -> Look:
+def look(model: Model, machine: Machine, facts: HostFacts) -> Look:
     """What the script that looks at a host prints."""
-    kube, authority = world.control_planes.of(machine), machine.files.sha256(f"{PKI}/ca.crt") or ""
+    kube, authority = model.control_planes.of(machine), machine.files.sha256(f"{PKI}/ca.crt") or ""
     if kube is None or "kube-apiserver.yaml" not in facts.manifests:
         return Look(facts, authority)
-    world.control_planes.sync_nodes(kube, world.now())
-    hosts = ((node, world.machine(node.machine)) for node in kube.nodes.values())
+    model.control_planes.sync_nodes(kube, model.now())
+    hosts = ((node, model.machine(node.machine)) for node in kube.nodes.values())
     certificates = {name: certificate_texts.read(pem) for name, pem in facts.certificates.items()}
     pods = dict.fromkeys(("etcd", *COMPONENTS), "spec: {}")
     return Look(
@@ -56,7 +56,7 @@ def look(world: ModelWorld, machine: Machine, facts: HostFacts) -> Look:
         rendered=pods,
         nodes=tuple(ForeignNode(n.name, m.address, m.machine_id, n.version, "containerd://1.7.0", n.ready) for n, m in hosts),
         documents={"cluster": kube.cluster_configuration},
-        error="" if world.control_planes.api_up(machine, kube, world.now()) else "connection refused",
+        error="" if model.control_planes.api_up(machine, kube, model.now()) else "connection refused",
     )
 
 
@@ -64,11 +64,11 @@ def look(world: ModelWorld, machine: Machine, facts: HostFacts) -> Look:
 async def prepare_conversion(run: Execution, op: PrepareConversion) -> None:
     """Pull from the cluster's registry, and use the control plane's name."""
     machine = run.machine
-    kube = run.world.control_planes.of(machine)
+    kube = run.model.control_planes.of(machine)
     machine.files.write(f"{MIRRORS}/{op.registry}/hosts.toml", b"")
     await content_ops.refresh_images(run, RefreshImages(op.registry, tuple(image.partition("/")[2] for image in op.images)))
     machine.files.write(KUBELET_CONF, f"server: {op.server}\n".encode(), 0o600)
-    if kube is None or not run.world.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now):
+    if kube is None or not run.model.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "the API server does not answer")
 
 

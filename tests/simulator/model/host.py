@@ -8,6 +8,7 @@ import hashlib
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.look import Look
@@ -24,7 +25,7 @@ from simulator.model.execution import Execution
 from simulator.model.interpreter import carry_out
 from simulator.model.jobs import JobRun
 from simulator.model.machine import Machine
-from simulator.model.world import ModelWorld
+from simulator.model.model import Model
 
 CONNECT_TIMEOUT = 10.0
 KEEPALIVE = 15.0
@@ -61,13 +62,13 @@ def conflicts_with(first: str, second: str) -> bool:
 class ModelHosts:
     """Access of one operator to all machines."""
 
-    def __init__(self, world: ModelWorld, clock: VirtualClock | None = None) -> None:
-        self.world = world
+    def __init__(self, model: Model, clock: VirtualClock | None = None) -> None:
+        self.model = model
         self.clock = clock or VirtualClock()
 
     def host(self, target: HostTarget) -> ModelHost:
         """The machine at this target. Nothing is checked before the first call."""
-        return ModelHost(self.world, self.clock, target)
+        return ModelHost(self.model, self.clock, target)
 
     async def close(self) -> None:
         """Nothing to close."""
@@ -76,8 +77,8 @@ class ModelHosts:
 class ModelHost:
     """Connection of one operator to one machine."""
 
-    def __init__(self, world: ModelWorld, clock: VirtualClock, target: HostTarget) -> None:
-        self.world = world
+    def __init__(self, model: Model, clock: VirtualClock, target: HostTarget) -> None:
+        self.model = model
         self.clock = clock
         self.target = target
         self._host_key = ""
@@ -95,27 +96,27 @@ class ModelHost:
 
     # --- the wire ----------------------------------------------------------------------------------------------
     async def _connect(self, kind: str) -> Machine:
-        machine = self.world.network.at(self.target.address)
+        machine = self.model.network.at(self.target.address)
         name = machine.name if machine is not None else self.target.address
-        self.world.ledger.calls[name] += 1
-        await asyncio.sleep(self.world.timing.sample(kind, name) * (machine.slow if machine else 1.0))
+        self.model.ledger.calls[name] += 1
+        await asyncio.sleep(self.model.timing.sample(kind, name) * (machine.slow if machine else 1.0))
         if machine is None or not self._reachable(machine):
             await asyncio.sleep(CONNECT_TIMEOUT)
             raise self._unreachable("connecting: timed out")
         self._host_key = self._bastion_key = ""
-        login.check_host_keys(machine, self.target, self.world.network)
+        login.check_host_keys(machine, self.target, self.model.network)
         self._host_key = machine.host_key
-        if self.target.bastion is not None and self.world.network.bastion is not None:
-            self._bastion_key = self.world.network.bastion_key
+        if self.target.bastion is not None and self.model.network.bastion is not None:
+            self._bastion_key = self.model.network.bastion_key
         login.authenticate(machine, self.target)
         return machine
 
     def _reachable(self, machine: Machine) -> bool:
-        return self.world.network.operator_reaches(machine) and machine.port == self.target.port
+        return self.model.network.operator_reaches(machine) and machine.port == self.target.port
 
     def _unreachable(self, what: str) -> TransientError:
         return TransientError(
-            what, reason="HostUnreachable", host=self.target.name, remedy="check the machine, its network and its SSH server"
+            what, reason=Reason.HOST_UNREACHABLE, host=self.target.name, remedy="check the machine, its network and its SSH server"
         )
 
     @contextlib.asynccontextmanager
@@ -132,13 +133,13 @@ class ModelHost:
         """Observe the host."""
         machine = await self._connect("facts")
         async with self._require_connection(machine, "gathering facts"):
-            await asyncio.sleep(observe.probing(self.world, machine, query))
-            return observe.host_facts(self.world, machine, query, self.clock.now())
+            await asyncio.sleep(observe.probing(self.model, machine, query))
+            return observe.host_facts(self.model, machine, query, self.clock.now())
 
     async def look(self) -> Look:
         """Describe a host of a foreign cluster."""
         facts = await self.facts(FactsQuery(etcd=True, certificates=True))
-        return foreign.look(self.world, await self._connect("facts"), facts)
+        return foreign.look(self.model, await self._connect("facts"), facts)
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start the job, or attach to it, and wait for its result."""
@@ -178,19 +179,19 @@ class ModelHost:
         known = machine.jobs.runs.get(key)
         if known is not None:
             return known
-        self.world.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
-        self.world.ledger.started(self.world.now(), (f"{machine.name}/{machine.era}", *key))
+        self.model.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
+        self.model.ledger.started(self.model.now(), (f"{machine.name}/{machine.era}", *key))
         if isinstance(job.op, CleanHost):
             for cut in machine.jobs.interrupt():
-                self.world.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
+                self.model.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
         for other in machine.jobs.running():
             if FENCE not in (job.step, other.key[0]) and conflicts_with(type(job.op).__name__, other.kind):  # the fence step writes no file
-                self.world.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
+                self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
         flushed = not is_repeatable(job.op)
         run = JobRun(key, type(job.op).__name__)
         machine.jobs.runs[key] = run
-        machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.world.now() + machine.skew), flushed=flushed)
-        run.task = self.world.spawn(self._carry_out(machine, job, run), f"{machine.name}/{job.step}#{attempt}")
+        machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.model.now() + machine.skew), flushed=flushed)
+        run.task = self.model.spawn(self._carry_out(machine, job, run), f"{machine.name}/{job.step}#{attempt}")
         return run
 
     async def announce(self, fence: Fence) -> None:
@@ -220,14 +221,14 @@ class ModelHost:
         if machine.owner.cluster_id != cluster_id:
             raise TerminalError(
                 f"{doing}: the host belongs to cluster {machine.owner.cluster_id}",
-                reason="HostOfAnotherCluster",
+                reason=Reason.HOST_OF_ANOTHER_CLUSTER,
                 host=self.target.name,
                 step=step,
                 exit_code=77,
             )
 
     async def _carry_out(self, machine: Machine, job: Job, run: JobRun) -> None:
-        execution = Execution(self.world, machine, job)
+        execution = Execution(self.model, machine, job)
         try:
             async with asyncio.timeout(job.timeout):
                 result = await carry_out(execution)
@@ -235,17 +236,17 @@ class ModelHost:
             result = JobResult(124, "\n".join([*execution.log, f"ended after {job.timeout:.0f}s"]), "", job.timeout)
         run.result, run.task = result, None
         if result.rc == 0:
-            self.world.ledger.successes[f"{machine.name}/{machine.era}", job.step, job.digest] += 1
+            self.model.ledger.successes[f"{machine.name}/{machine.era}", job.step, job.digest] += 1
         if machine.owner is not None:
             state = "done" if result.rc == 0 else "failed"
             flushed = not is_repeatable(job.op)
             machine.record(
-                JournalEntry(job.step, job.digest, run.key[2], state, result.rc, self.world.now() + machine.skew), flushed=flushed
+                JournalEntry(job.step, job.digest, run.key[2], state, result.rc, self.model.now() + machine.skew), flushed=flushed
             )
         else:
             machine.jobs.runs.clear()
-        self.world.pods.sync(machine, self.world.now())
-        self.world.note(f"{machine.name}: end {job.step} #{run.key[2]} rc={result.rc} {result.log.splitlines()[-1] if result.rc else ''}")
+        self.model.pods.sync(machine, self.model.now())
+        self.model.note(f"{machine.name}: end {job.step} #{run.key[2]} rc={result.rc} {result.log.splitlines()[-1] if result.rc else ''}")
         run.ended.set()
 
     async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
@@ -253,9 +254,9 @@ class ModelHost:
         machine = await self._connect("connect")
         self._check_owner(machine, cluster_id, "sending a part")
         machine.verify_store()
-        content = self.world.content.get(digest)
+        content = self.model.content.get(digest)
         if content is None:
-            content = self.world.content[digest] = self._verified(digest, source)
+            content = self.model.content[digest] = self._verified(digest, source)
         if digest in machine.store:
             return 0
         sent, size = 0, len(content)
@@ -267,13 +268,13 @@ class ModelHost:
                 raise self._unreachable("sending a part: the connection was lost")
             if machine.files.full:
                 raise TransientError(
-                    "sending a part: No space left on device", reason="DiskFull", host=self.target.name, remedy="free disk space"
+                    "sending a part: No space left on device", reason=Reason.DISK_FULL, host=self.target.name, remedy="free disk space"
                 )
             machine.partial[digest] = at + step
             sent += step
         machine.partial.pop(digest, None)
         machine.store[digest] = size
-        self.world.ledger.bytes_sent[machine.name] += sent
+        self.model.ledger.bytes_sent[machine.name] += sent
         return sent
 
     @contextlib.asynccontextmanager
@@ -298,7 +299,7 @@ class ModelHost:
     def _verified(digest: str, source: Path) -> bytes:
         content = source.read_bytes()
         if login.sha256(content) != digest:
-            raise TransientError(f"sending a part: its content is not {digest[:12]}", reason="ImageCorrupt")
+            raise TransientError(f"sending a part: its content is not {digest[:12]}", reason=Reason.IMAGE_CORRUPT)
         return content
 
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:

@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import Origin, is_built_in
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.images import ImageInfo
@@ -78,25 +79,25 @@ class ModelImages:
         if self.failing > 0:
             self.failing -= 1
             raise TransientError(
-                f"pulling {ref}: 503 Service Unavailable", reason="ImagePullFailed", remedy="no action needed: the pull is retried"
+                f"pulling {ref}: 503 Service Unavailable", reason=Reason.IMAGE_PULL_FAILED, remedy="no action needed: the pull is retried"
             )
         if is_built_in(ref) and not (origin and origin.docker_hub):
             asked = origin or Origin()
             self.add(built_in(ref, arch, asked.recipe or self.recipe, asked.inputs.get(HAPROXY, self.haproxy)))
             if digest not in ("", self.images[ref, arch].info.digest):
-                raise TerminalError(f"building {ref}: the result is not {digest}", reason="ImageCorrupt")
+                raise TerminalError(f"building {ref}: the result is not {digest}", reason=Reason.IMAGE_CORRUPT)
         if not any(known == ref for known, _ in self.images):
-            raise TerminalError(f"pulling {ref}: no such image", reason="ImageNotFound", remedy="correct the reference")
+            raise TerminalError(f"pulling {ref}: no such image", reason=Reason.IMAGE_NOT_FOUND, remedy="correct the reference")
         if ref in self.denied and not auth.auths:
-            raise TerminalError(f"pulling {ref}: unauthorized", reason="ImageNotFound", remedy="name a pull secret")
+            raise TerminalError(f"pulling {ref}: unauthorized", reason=Reason.IMAGE_NOT_FOUND, remedy="name a pull secret")
         built = self.images.get((ref, arch))
         if built is None:
             raise TerminalError(
-                f"pulling {ref}: there is no image for {arch}", reason="ArchMismatch", remedy="use an image with that architecture"
+                f"pulling {ref}: there is no image for {arch}", reason=Reason.ARCH_MISMATCH, remedy="use an image with that architecture"
             )
         if digest not in ("", built.info.digest):
             if digest not in self.untagged:
-                raise TerminalError(f"pulling {ref}: {digest} is gone", reason="ImageNotFound", remedy="push it again")
+                raise TerminalError(f"pulling {ref}: {digest} is gone", reason=Reason.IMAGE_NOT_FOUND, remedy="push it again")
             built = self.untagged[digest]
         self.resolved.append((ref, arch))
         self.held.setdefault(user, set()).add((name, ref))
@@ -126,7 +127,7 @@ class ModelImages:
             content = next((b.content[digest] for b in (*self.images.values(), *self.untagged.values()) if digest in b.content), None)
             content = content or self.snapshots.get(digest)
             if content is None:
-                raise TerminalError(f"reading part {digest[:12]}: no resolved image contains it", reason="ImageCorrupt")
+                raise TerminalError(f"reading part {digest[:12]}: no resolved image contains it", reason=Reason.IMAGE_CORRUPT)
             path.write_bytes(content)
             self._written.add(digest)
         yield path

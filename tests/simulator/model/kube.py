@@ -69,6 +69,10 @@ class ModelKube:
     """True once kubeadm has uploaded its configuration. No host can join earlier."""
     proxies: dict[str, float] = field(default_factory=dict)
     """Machine to the time from which its kube-proxy runs."""
+    proxies_replaced_at: list[float] = field(default_factory=list)
+    """When each pod of kube-proxy's latest rollout runs."""
+    drained_without_proxy: set[str] = field(default_factory=set)
+    """Nodes whose pods were evicted during such a rollout."""
     cni: bool = False
     guests: set[str] = field(default_factory=set)
     """Names of the applied applications."""

@@ -33,6 +33,8 @@ KUBERNETES = "/etc/kubernetes"
 KUBELET_SETTINGS = "/var/lib/kubelet/config.yaml"
 REGISTERS_LATER = (1, 34)
 """From this version, `kubeadm join` of a worker ends before its kubelet has registered the Node."""
+PROXY_REPLACEMENT = 6.0
+"""Seconds for one pod of kube-proxy. kubeadm starts their rollout on the last control-plane host."""
 CONTROL_PLANE_TIMEOUT = 240.0
 ETCD_TIMEOUT = 120.0
 AUTHORITIES = ("ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.key", "sa.pub")
@@ -58,7 +60,7 @@ def check_control_plane(run: Execution) -> None:
     ]
     if machine.files.exists(ETCD_DATA):
         errors.append("[ERROR DirAvailable--var-lib-etcd]: /var/lib/etcd is not empty")
-    busy = run.world.control_planes.listening(machine, run.now) & {6443, 10259, 10257, 2379, 2380}
+    busy = run.model.control_planes.listening(machine, run.now) & {6443, 10259, 10257, 2379, 2380}
     errors += [f"[ERROR Port-{port}]: Port {port} is in use" for port in sorted(busy)]
     if errors:
         raise Failed(1, "error execution phase preflight: " + "; ".join(errors))
@@ -115,8 +117,8 @@ def _add_node(kube: ModelKube, node: configs.NodeConfig, machine: Machine, taint
     added = kube.add_node(node.name, machine.name, control_plane=control_plane, taints=taints, arch=machine.hardware.arch)
     ips = [node.address, *filter(None, [node.ipv6])]
     former, added.addresses = added.addresses, frozenset({node.name, *ips})
-    life = {"begins": true_time(), "expires": true_time() + kube.signing_duration}
-    certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **life)
+    validity = {"begins": true_time(), "expires": true_time() + kube.signing_duration}
+    certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **validity)
     machine.files.write(KUBELET_CERTIFICATE, certificate.encode(), 0o600)
     machine.files.write(KUBELET_AUTHORITY, kube.ca.encode())
     machine.files.write(KUBELET_FLAGS, f"--node-ip={','.join(ips)}".encode())
@@ -132,21 +134,21 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     for file in op.files:
         machine.files.write(file.path, file.content, file.mode)
     machine.files.write(f"{op.directory}/etc/kubeadm-init.yaml", op.config, 0o600)
-    run.world.ledger.init_starts[run.owner] += 1
+    run.model.ledger.init_starts[run.owner] += 1
     await run.spend(0.1)
     check_tools(run)
     check_control_plane(run)
     missing = missing_authorities(machine)
     if missing:
-        run.world.violate(f"{machine.name}: kubeadm init without our own authorities: {', '.join(missing)}")
+        run.model.violate(f"{machine.name}: kubeadm init without our own authorities: {', '.join(missing)}")
         raise Failed(1, f"error execution phase certs: missing {', '.join(missing)}")
     _check_second_init(run, rebuilt=bool(op.snapshot))
-    kube = run.world.new_kube(run.owner, machine.files.text(f"{PKI}/ca.crt"), config.domain, config.port, config.version)
+    kube = run.model.new_kube(run.owner, machine.files.text(f"{PKI}/ca.crt"), config.domain, config.port, config.version)
     kube.signing_duration = config.signing_duration
     if op.snapshot:
         if op.snapshot not in machine.store:
             raise Failed(66, "starting etcd from the snapshot: the snapshot is not on this host")
-        for name, value in run.world.snapshots[op.snapshot].items():
+        for name, value in run.model.snapshots[op.snapshot].items():
             setattr(kube, name, copy.deepcopy(value))
     write_kubeconfig(run, ADMIN_CONF, kube)
     write_kubelet_conf(machine, kube.domain, kube.port)
@@ -159,10 +161,10 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     await run.until(
         CONTROL_PLANE_TIMEOUT,
         "waiting for the control plane",
-        lambda: run.world.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now),
+        lambda: run.model.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now),
     )
     await run.spend(0.4)
-    if not run.world.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now):
+    if not run.model.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase upload-config: the API server does not answer")
     taints = config.node.effective_taints(control_plane=True)
     kube.serving_bootstrap = config.serving_bootstrap
@@ -172,25 +174,25 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     await run.spend(0.3)
     copy_manifests(machine)
     write_kubelet_config(machine, hardened=op.hardened)
-    successes = run.world.ledger.init_successes
+    successes = run.model.ledger.init_successes
     if op.snapshot:
         machine.store.pop(op.snapshot)
         successes[run.owner] = 0  # the first control plane is gone
     successes[run.owner] += 1
     if successes[run.owner] > 1:
-        run.world.violate(f"kubeadm init succeeded {successes[run.owner]} times for cluster {run.owner}")
+        run.model.violate(f"kubeadm init succeeded {successes[run.owner]} times for cluster {run.owner}")
 
 
 def _start_kube_proxy(run: Execution, kube: ModelKube) -> None:
-    kube.proxies[run.machine.name] = run.now + run.world.timing.sample("kube-proxy", run.machine.name) * run.machine.slow
+    kube.proxies[run.machine.name] = run.now + run.model.timing.sample("kube-proxy", run.machine.name) * run.machine.slow
 
 
 def _check_second_init(run: Execution, *, rebuilt: bool) -> None:
-    before = run.world.kube_of(run.owner)
+    before = run.model.kube_of(run.owner)
     if rebuilt and before is not None and any(map(before.etcd.alive, before.etcd.members.values())):
-        run.world.violate(f"{run.machine.name}: etcd starts from a snapshot while a member of the old cluster runs")
+        run.model.violate(f"{run.machine.name}: etcd starts from a snapshot while a member of the old cluster runs")
     if before is not None and len(before.nodes) > 1 and not rebuilt:
-        run.world.violate(f"{run.machine.name}: kubeadm init although {len(before.nodes)} nodes have joined")
+        run.model.violate(f"{run.machine.name}: kubeadm init although {len(before.nodes)} nodes have joined")
 
 
 @simulates(KubeadmJoin, seconds=(4.0, 30.0))
@@ -235,8 +237,8 @@ def _check_join(run: Execution, *, control_plane: bool) -> None:
 
 async def _discover(run: Execution, config: configs.JoinConfig) -> ModelKube:
     def found() -> ModelKube | None:
-        for kube in run.world.control_planes.by_ca.values():
-            if run.world.control_planes.api_at(run.machine, config.domain, config.port, kube, run.now):
+        for kube in run.model.control_planes.by_ca.values():
+            if run.model.control_planes.api_at(run.machine, config.domain, config.port, kube, run.now):
                 return kube
         return None
 
@@ -255,7 +257,7 @@ async def _discover(run: Execution, config: configs.JoinConfig) -> ModelKube:
 async def register(run: Execution, config: configs.JoinConfig, kube: ModelKube) -> None:
     """Start kubelet with its bootstrap configuration and register the Node."""
     machine = run.machine
-    run.world.control_planes.sync_nodes(kube, run.now)
+    run.model.control_planes.sync_nodes(kube, run.now)
     same = kube.nodes.get(config.node.name)
     if same is not None and same.ready:
         raise Failed(1, f'a Node with name "{config.node.name}" and status "Ready" already exists in the cluster')
@@ -264,28 +266,28 @@ async def register(run: Execution, config: configs.JoinConfig, kube: ModelKube) 
     else:  # kubeadm copies the address from the kubeconfig with which it found the cluster
         write_kubelet_conf(machine, config.domain, config.port)
     machine.units.start("kubelet", run.now)
-    run.world.pods.kubelet_started(machine, run.now)
+    run.model.pods.kubelet_started(machine, run.now)
     await run.spend(0.4)
     await run.until(
         CONTROL_PLANE_TIMEOUT,
         "kubelet TLS bootstrap",
-        lambda: run.world.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now),
+        lambda: run.model.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now),
     )
     taints = config.node.effective_taints(control_plane=config.control_plane)
     if config.control_plane or version_numbers(kube.version) < REGISTERS_LATER:
         _add_node(kube, config.node, machine, taints, control_plane=False)
     else:
-        run.world.spawn(_register_later(run, config.node, kube, taints), f"register-{machine.name}")
+        run.model.spawn(_register_later(run, config.node, kube, taints), f"register-{machine.name}")
     _start_kube_proxy(run, kube)
     await run.spend(0.2)
 
 
 async def _register_later(run: Execution, node: configs.NodeConfig, kube: ModelKube, taints: tuple[Taint, ...]) -> None:
     """Kubelet registers its Node, and repeats that until the API answers."""
-    machine, planes = run.machine, run.world.control_planes
-    await asyncio.sleep(run.world.timing.sample("registration", machine.name))
+    machine, planes = run.machine, run.model.control_planes
+    await asyncio.sleep(run.model.timing.sample("registration", machine.name))
     while planes.of(machine) is kube:
-        if planes.kubelet_reports(machine, kube, run.world.now()):
+        if planes.kubelet_reports(machine, kube, run.model.now()):
             _add_node(kube, node, machine, taints, control_plane=False)
             return
         await asyncio.sleep(5.0)
@@ -293,14 +295,14 @@ async def _register_later(run: Execution, node: configs.NodeConfig, kube: ModelK
 
 async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: ModelKube) -> None:
     """Join the control plane. The new etcd member starts as a learner and is then promoted. Members join one at a time."""
-    with run.world.changing_members(kube, run.machine.name):
+    with run.model.changing_members(kube, run.machine.name):
         write_kubeconfig(run, ADMIN_CONF, kube)
         write_manifests(run, kube)
         await register(run, config, kube)
         member = await _add_member(run, config, kube)
         await _start_member(run, kube, member)
         await run.until(
-            CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: run.world.control_planes.api_up(run.machine, kube, run.now)
+            CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: run.model.control_planes.api_up(run.machine, kube, run.now)
         )
         kube.nodes[config.node.name].control_plane = True
         await run.spend(0.2)
@@ -319,13 +321,13 @@ async def _add_member(run: Execution, config: configs.JoinConfig, kube: ModelKub
 
 
 async def _start_member(run: Execution, kube: ModelKube, member: Member) -> None:
-    if member.started and run.world.control_planes.member_of(run.machine) != member.id:
+    if member.started and run.model.control_planes.member_of(run.machine) != member.id:
         await run.spend(2.0)
         raise Failed(1, "error execution phase etcd-join: the member has lost its data: tocommit is out of range [lastIndex(0)]")
     run.machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
     run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, run.machine), 0o600)
     await run.until(
-        ETCD_TIMEOUT, "waiting for the new etcd member", lambda: run.world.control_planes.etcd_runs(run.machine, member, run.now)
+        ETCD_TIMEOUT, "waiting for the new etcd member", lambda: run.model.control_planes.etcd_runs(run.machine, member, run.now)
     )
     member.started = True
     await run.spend(1.0, "learner-sync")
@@ -346,7 +348,7 @@ def try_promote(kube: ModelKube, member: Member) -> bool:
 @simulates(KubeadmUpgrade, seconds=(10.0, 60.0))
 async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     """``kubeadm upgrade apply`` or ``node``."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     files = {path: data.decode() for part in read_parts(run, op.parts) for path, data, _ in unpack(part)}
     kubeadm = (files.get("bin/kubeadm", "") if op.parts else machine.files.text(f"{op.root}/bin/kubeadm")).split()
     if kubeadm[1:2] != [op.version]:
@@ -379,6 +381,8 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
             kube.admins_bound |= version_numbers(op.version) >= (1, 29)
         machine.healthy_manifests = {}
         copy_manifests(machine)
+        if all(api_server_version(run.model.machine(n.machine)) == op.version for n in kube.nodes.values() if n.control_plane):
+            kube.proxies_replaced_at = [run.now + PROXY_REPLACEMENT * (place + 1) for place in range(len(kube.nodes))]
     await run.spend(0.3)
     for part in op.parts:
         machine.store.pop(part, None)
@@ -387,7 +391,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
 @simulates(KubeadmConfigure, seconds=(5.0, 30.0))
 async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     await come_back(run, 90.0)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
@@ -395,7 +399,7 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     if op.config:
         version = configs.read_init(op.config, machine.hostname, machine.address).version
         if version_numbers(version)[:2] != version_numbers(api_server_version(machine))[:2]:
-            run.world.violate(f"{machine.name}: kubeadm {version} writes the static pods of {api_server_version(machine)}")
+            run.model.violate(f"{machine.name}: kubeadm {version} writes the static pods of {api_server_version(machine)}")
         kube.settings, kube.version = op.config.decode(), version
     await run.spend(0.3)
     if op.config:
@@ -414,11 +418,11 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
 def _check_versions(run: Execution, kube: ModelKube, version: str) -> None:
     before, after = (tuple(map(int, v.removeprefix("v").split("."))) for v in (kube.version, version))
     if after < before or after[1] > before[1] + 1:
-        run.world.violate(f"{run.machine.name}: kubeadm upgrade from {kube.version} to {version}")
+        run.model.violate(f"{run.machine.name}: kubeadm upgrade from {kube.version} to {version}")
         raise Failed(1, f"[upgrade/version] FATAL: cannot upgrade from {kube.version} to {version}")
     oldest = min((version_numbers(node.version)[1] for node in kube.nodes.values() if node.version), default=after[1])
     if after[1] - oldest > (3 if after[1] >= 29 else 1):
-        run.world.violate(f"{run.machine.name}: kubeadm upgrade to {version} with kubelets of v1.{oldest}")
+        run.model.violate(f"{run.machine.name}: kubeadm upgrade to {version} with kubelets of v1.{oldest}")
         raise Failed(1, "[upgrade/version] FATAL: there are kubelets in this cluster that are too old")
 
 
@@ -434,7 +438,7 @@ async def reset(run: Execution) -> None:
 
 async def remove_etcd_member(run: Execution) -> None:
     """Remove this machine's etcd member. If the cluster does not answer, log a warning and continue, as kubeadm does."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     member_id = planes.member_of(machine)
     if kube is None or member_id is None or member_id not in kube.etcd.members or not machine.files.exists(f"{MANIFESTS}/etcd.yaml"):
@@ -453,14 +457,14 @@ async def remove_etcd_member(run: Execution) -> None:
 
 def delete_cluster_data(run: Execution) -> None:
     """Remove containers, manifests, keys, kubeconfigs and etcd's data. It is a violation if this costs the quorum."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     had_quorum = kube is not None and kube.etcd.quorum()
-    run.world.pods.kill(machine)
+    run.model.pods.kill(machine)
     machine.units.stop("kubelet", run.now)
     machine.files.remove(KUBERNETES)
     machine.files.remove(ETCD_DATA)
     machine.files.remove(KUBELET)
     machine.manifest_copies, machine.healthy_manifests, machine.previous_manifests = {}, {}, {}
-    if kube is not None and had_quorum and not kube.etcd.quorum() and not run.world.may_lose_quorum(kube):
-        run.world.violate(f"{machine.name}: {run.kind} cost the etcd cluster its quorum")
+    if kube is not None and had_quorum and not kube.etcd.quorum() and not run.model.may_lose_quorum(kube):
+        run.model.violate(f"{machine.name}: {run.kind} cost the etcd cluster its quorum")

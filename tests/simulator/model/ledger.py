@@ -1,4 +1,4 @@
-"""Record of what really happened in the world. Invariants are checked against it."""
+"""Record of what really happened in the model. Invariants are checked against it."""
 
 from __future__ import annotations
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import hashlib
 
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import HostKeyMismatch, TerminalError, TransientError
 from sealcluster.core.ports import HostKeyPolicy, HostTarget
 from sealcluster.render.fingerprint import fingerprint
 from simulator.model.machine import Machine
@@ -19,7 +20,7 @@ def check_host_keys(machine: Machine, target: HostTarget, network: Network) -> N
     """Check the host keys of the bastion and the machine. Raises the same errors as the real adapter."""
     if network.bastion is not None and (target.bastion is None or target.bastion.address != network.bastion):
         raise TransientError(
-            "connecting: no route to host", reason="HostUnreachable", host=target.name, remedy="name a bastion in spec.ssh"
+            "connecting: no route to host", reason=Reason.HOST_UNREACHABLE, host=target.name, remedy="name a bastion in spec.ssh"
         )
     if network.bastion is not None and target.bastion is not None:
         _check_key(network.bastion_key, network.bastion, target.bastion.keys, f"bastion {network.bastion}")
@@ -31,13 +32,13 @@ def authenticate(machine: Machine, target: HostTarget) -> None:
     if not machine.login.accepts(target.credentials):
         raise TerminalError(
             f"logging in as {target.credentials.user}: permission denied",
-            reason="AuthenticationFailed",
+            reason=Reason.AUTHENTICATION_FAILED,
             host=target.name,
             remedy="correct the credentials Secret",
         )
     if not machine.login.becomes_root(target.credentials):
         raise TerminalError(
-            "becoming root: sudo refused", reason="SudoFailed", host=target.name, remedy="allow sudo, or give become-password"
+            "becoming root: sudo refused", reason=Reason.SUDO_FAILED, host=target.name, remedy="allow sudo, or give become-password"
         )
 
 
@@ -45,16 +46,18 @@ def _check_key(shown: str, address: str, policy: HostKeyPolicy, host: str) -> No
     if policy.known_hosts is not None and shown in policy.known_hosts:
         return
     if policy.known_hosts is not None and address in policy.known_hosts:
-        raise TerminalError("checking the host key: it differs from the one in known_hosts", reason="HostKeyMismatch", host=host)
+        raise TerminalError("checking the host key: it differs from the one in known_hosts", reason=Reason.HOST_KEY_MISMATCH, host=host)
     if policy.pinned:
         known = policy.pinned == shown
         if not known:
-            raise TerminalError(
+            raise HostKeyMismatch(
                 f"checking the host key: the host presented {fingerprint(shown)}, which differs from the recorded one",
-                reason="HostKeyMismatch",
+                fingerprint(shown),
                 host=host,
                 remedy="find out why the key changed",
             )
         return
     if not policy.trust_on_first_use:
-        raise TerminalError("checking the host key: it is not known", reason="HostKeyUnknown", host=host, remedy="add it to known_hosts")
+        raise TerminalError(
+            "checking the host key: it is not known", reason=Reason.HOST_KEY_UNKNOWN, host=host, remedy="add it to known_hosts"
+        )

@@ -139,7 +139,7 @@ class Machine:
     files: FileSystem = field(default_factory=FileSystem)
     units: Units = field(default_factory=Units)
     store: dict[str, int] = field(default_factory=dict)
-    """Content parts by sha256, with their size. The world keeps the bytes."""
+    """Content parts by sha256, with their size. The model keeps the bytes."""
     partial: dict[str, int] = field(default_factory=dict)
     """Bytes received of parts whose transfer was interrupted."""
     images: set[str] = field(default_factory=set)
@@ -241,7 +241,7 @@ class Machine:
     def lose_power(self, now: float) -> list[JournalEntry]:
         """Lose unflushed data: the last journal entries, and half of the stored parts.
 
-        `now`: the world's time. Returns the lost entries.
+        `now`: the model's time. Returns the lost entries.
         """
         kept = [entry for entry, _ in self.unflushed if now + self.skew - entry.time >= WRITEBACK]
         lost = self.unflushed[len(kept) :]

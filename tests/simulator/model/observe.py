@@ -12,7 +12,7 @@ from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
 from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
-from simulator.model.world import ModelWorld
+from simulator.model.model import Model
 
 PROBE = 2.0
 """Seconds that the script waits for an address that does not answer at all."""
@@ -23,22 +23,22 @@ def _probed(machine: Machine, query: FactsQuery) -> Iterator[tuple[str, int]]:
     yield from ((address, port) for address, port, manifest in query.balancers if machine.files.exists(f"{MANIFESTS}/{manifest}"))
 
 
-def _refuses(world: ModelWorld, machine: Machine, address: str, port: int) -> bool:
-    now = world.now()
-    return not (world.control_planes.connects(machine, address, port, now) or world.control_planes.silent(machine, address, port, now))
+def _refuses(model: Model, machine: Machine, address: str, port: int) -> bool:
+    now = model.now()
+    return not (model.control_planes.connects(machine, address, port, now) or model.control_planes.silent(machine, address, port, now))
 
 
-def probing(world: ModelWorld, machine: Machine, query: FactsQuery) -> float:
+def probing(model: Model, machine: Machine, query: FactsQuery) -> float:
     """Seconds that the probes take. They run side by side, and a machine that runs refuses a closed port at once."""
-    now = world.now()
-    silent = (world.control_planes.silent(machine, address, port, now) for address, port in _probed(machine, query))
+    now = model.now()
+    silent = (model.control_planes.silent(machine, address, port, now) for address, port in _probed(machine, query))
     return PROBE if any(silent) else 0.0
 
 
-def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_now: float) -> HostFacts:
+def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: float) -> HostFacts:
     """All facts of a machine."""
-    now = world.now()
-    rotate_kubelet_certificate(machine, world.machines.values(), now)
+    now = model.now()
+    rotate_kubelet_certificate(machine, model.machines.values(), now)
     hardware = machine.hardware
     since, bridge = machine.bridge
     files = machine.managed_files() | {
@@ -58,20 +58,20 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         modules_missing=hardware.modules_missing if query.preflight else frozenset(),
         tools_missing=hardware.tools_missing if query.preflight else frozenset(),
         disks=machine.disks(),
-        addresses=world.network.addresses_of(machine)
+        addresses=model.network.addresses_of(machine)
         | ({bridge} if since == (machine.boots, machine.era) else frozenset())
-        | frozenset(filter(None, [world.control_planes.held_address(machine, now), hardware.ipv6])),
+        | frozenset(filter(None, [model.control_planes.held_address(machine, now), hardware.ipv6])),
         ipv6_beside={machine.address: hardware.ipv6} if hardware.ipv6 else {},
         ipv6_default_route=query.preflight and bool(hardware.ipv6),
         ssh_address=machine.address if query.ssh_address else "",
         routes=hardware.routes if query.preflight else (),
         swap_mib=hardware.swap_mib if query.preflight else 0,
         noexec=hardware.noexec if query.preflight else (),
-        listening=world.control_planes.listening(machine, now),
+        listening=model.control_planes.listening(machine, now),
         holders={port: "nginx (process 812)" for port in query.ports if port in hardware.busy_ports},
-        answers=frozenset((a, p) for a, p in _probed(machine, query) if world.control_planes.connects(machine, a, p, now)),
-        unanswered=frozenset((a, p) for a, p in query.probe if not world.control_planes.connects(machine, a, p, now)),
-        refused=frozenset((a, p) for a, p in query.probe if _refuses(world, machine, a, p)),
+        answers=frozenset((a, p) for a, p in _probed(machine, query) if model.control_planes.connects(machine, a, p, now)),
+        unanswered=frozenset((a, p) for a, p in query.probe if not model.control_planes.connects(machine, a, p, now)),
+        refused=frozenset((a, p) for a, p in query.probe if _refuses(model, machine, a, p)),
         nameservers=hardware.nameservers,
         firewalls=(machine.firewall,) if machine.firewall else (),
         firewall_intact=machine.firewall_rules is not None,
@@ -99,7 +99,7 @@ def host_facts(world: ModelWorld, machine: Machine, query: FactsQuery, observer_
         kubelet_certificate=machine.files.text(KUBELET_CERTIFICATE),
         previous_versions=frozenset(machine.previous_manifests),
         certificates=_certificates(machine) if query.certificates else {},
-        etcd=_etcd(world, machine, now) if query.etcd else None,
+        etcd=_etcd(model, machine, now) if query.etcd else None,
         snapshots=machine.snapshots,
     )
 
@@ -123,15 +123,15 @@ def _certificates(machine: Machine) -> dict[str, str]:
     return found
 
 
-def _etcd(world: ModelWorld, machine: Machine, now: float) -> EtcdFacts | None:
-    kube = world.control_planes.of(machine)
-    member_id = world.control_planes.member_of(machine)
+def _etcd(model: Model, machine: Machine, now: float) -> EtcdFacts | None:
+    kube = model.control_planes.of(machine)
+    member_id = model.control_planes.member_of(machine)
     if kube is None or member_id is None:
         return None
-    etcd = world.control_planes.etcd_of(machine, kube)
+    etcd = model.control_planes.etcd_of(machine, kube)
     member = etcd.members.get(member_id)
-    if member is None or not world.control_planes.etcd_runs(machine, member, now):
+    if member is None or not model.control_planes.etcd_runs(machine, member, now):
         return None
-    healthy = world.control_planes.etcd_healthy(machine, kube, now)
+    healthy = model.control_planes.etcd_healthy(machine, kube, now)
     members = etcd.member_list() if healthy else ()  # reading the list needs the quorum
     return EtcdFacts(etcd.id, member_id, healthy and not etcd.alarm, members, etcd_version(machine))

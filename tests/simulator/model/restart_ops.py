@@ -20,7 +20,7 @@ def leave(run: Execution, *, etcd: bool) -> None:
     machine = run.machine
     if not machine.files.exists(f"{MANIFESTS}/kube-apiserver.yaml"):
         return
-    pods = run.world.pods.sync(machine, run.now)
+    pods = run.model.pods.sync(machine, run.now)
     machine.files.write(RESTARTING, b"")
     machine.units.stop("kubelet", run.now)
     for name in CONTROL_PLANE_MANIFESTS - (set() if etcd else {"etcd.yaml"}):
@@ -29,7 +29,7 @@ def leave(run: Execution, *, etcd: bool) -> None:
 
 async def come_back(run: Execution, limit: float = 300.0) -> None:
     """Start kubelet if the control plane has left, and wait for the API server."""
-    machine, planes = run.machine, run.world.control_planes
+    machine, planes = run.machine, run.model.control_planes
     if machine.files.exists(RESTARTING) and (kube := planes.of(machine)) is not None:
         machine.units.start("kubelet", run.now)
         machine.files.remove(RESTARTING)
@@ -38,11 +38,11 @@ async def come_back(run: Execution, limit: float = 300.0) -> None:
 
 def check_etcd_upgrade(run: Execution, new: str) -> None:
     """It is a violation if a member takes the next minor version while any member lacks the late patch."""
-    kube = run.world.control_planes.of(run.machine)
+    kube = run.model.control_planes.of(run.machine)
     for member in kube.etcd.members.values() if kube is not None else ():
-        old = etcd_version(run.world.machine(member.machine))
+        old = etcd_version(run.model.machine(member.machine))
         if old[:2] in LATE_PATCHES and old[:2] < version_numbers(new)[:2] and old[2] < LATE_PATCHES[old[:2]]:
-            run.world.violate(f"{run.machine.name}: etcd {new} beside a member of {old}")
+            run.model.violate(f"{run.machine.name}: etcd {new} beside a member of {old}")
 
 
 @simulates(LeaveControlPlane, seconds=(3.0, 8.0))
@@ -57,7 +57,7 @@ async def patch_etcd(run: Execution, op: PatchEtcd) -> None:
     """Restart the control plane with another tag of etcd."""
     machine, path = run.machine, f"{MANIFESTS}/etcd.yaml"
     await come_back(run)
-    if not any(tree.has_image(f"etcd:{op.tag}") for other in run.world.machines.values() for tree in other.registry.trees.values()):
+    if not any(tree.has_image(f"etcd:{op.tag}") for other in run.model.machines.values() for tree in other.registry.trees.values()):
         raise Failed(1, f"updating etcd: pulling etcd:{op.tag} failed")
     leave(run, etcd=True)
     await run.spend(1.0)
@@ -81,5 +81,5 @@ async def prepare_update(run: Execution, op: PrepareUpdate) -> None:
 async def reconnect_clients(run: Execution, op: ReconnectClients) -> None:
     """The model's clients have no connections of their own."""
     if not op.api_address:
-        run.world.violate(f"{run.machine.name}: clients are reconnected to no address")
+        run.model.violate(f"{run.machine.name}: clients are reconnected to no address")
     await run.spend(1.0)

@@ -63,7 +63,7 @@ async def _script(run: Execution, cwd: str, words: list[str], env: Mapping[str, 
 
 def _builtin(run: Execution, cwd: str, word: str, rest: list[str]) -> None:
     if word == "kubectl":
-        run.world.note(f"{run.machine.name}: kubectl {' '.join(rest[3:])}")
+        run.model.note(f"{run.machine.name}: kubectl {' '.join(rest[3:])}")
     elif word == "exit":
         if int(rest[0]) != 0:
             raise Failed(int(rest[0]), f"exit {rest[0]}")
@@ -134,7 +134,7 @@ async def _remove_registry(run: Execution, words: list[str], env: Mapping[str, s
 
 
 async def _remove_containerd(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
-    run.world.pods.kill(run.machine)
+    run.model.pods.kill(run.machine)
     run.machine.units.remove("containerd")
     run.machine.images.clear()
     run.machine.files.remove("/etc/containerd")
@@ -148,10 +148,10 @@ async def _remove_kubelet(run: Execution, words: list[str], env: Mapping[str, st
 
 async def _apply(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
     """``kubectl apply`` of an application. The application ``cni`` provides the network."""
-    kube = run.world.control_planes.of(run.machine)
+    kube = run.model.control_planes.of(run.machine)
     if kube is None or not run.machine.files.exists(ADMIN_CONF):
         raise Failed(1, "kubectl: no configuration: connection to the server localhost:8080 was refused")
-    if not run.world.control_planes.api_at(run.machine, kube.domain, kube.port, kube, run.now):
+    if not run.model.control_planes.api_at(run.machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, f"kubectl: dial tcp {kube.domain}:{kube.port}: connection refused")
     kube.guests.add(words[0])
     kube.cni = kube.cni or words[0] == "cni"

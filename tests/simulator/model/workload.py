@@ -5,43 +5,44 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, NodeFacts, ServingRequest
-from sealcluster.core.ports import PKI, DrainPods, Endpoint
-from sealcluster.core.view import ARCH_LABEL
+from sealcluster.core.observed_cluster import ARCH_LABEL
+from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from simulator.model.kube import ModelKube, ModelNode
-from simulator.model.world import ModelWorld
+from simulator.model.model import Model
 
 
 class ModelWorkloads:
     """Opens clusters' APIs. With `failing`, every call fails like a server that answers 503."""
 
-    def __init__(self, world: ModelWorld) -> None:
-        self.world = world
+    def __init__(self, model: Model) -> None:
+        self.model = model
         self.failing = False
 
-    def open(self, cluster: str, endpoints: Sequence[Endpoint], domain: str, pki: PKI) -> ModelWorkload:
+    def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> ModelWorkload:
         return ModelWorkload(self, tuple(endpoints), in_use(pki.ca)[0])
 
 
 class ModelWorkload:
     """One cluster's API, through any endpoint that answers."""
 
-    def __init__(self, parent: ModelWorkloads, endpoints: tuple[Endpoint, ...], ca: str) -> None:
+    def __init__(self, parent: ModelWorkloads, endpoints: tuple[ApiServer, ...], ca: str) -> None:
         self._parent = parent
-        self._world = parent.world
+        self._model = parent.model
         self._endpoints = endpoints
         self._ca = ca
 
     async def facts(self) -> ClusterFacts:
         """Nodes, and control-plane hosts whose API server answers."""
         await self._latency()
-        kube = self._world.control_planes.by_ca.get(self._ca)
+        kube = self._model.control_planes.by_ca.get(self._ca)
         ready = self._ready(kube)
         if kube is None or not ready or self._parent.failing:
             return ClusterFacts(error="no control-plane host answered")
-        self._world.control_planes.sync_nodes(kube, self._world.now())
+        self._model.control_planes.sync_nodes(kube, self._model.now())
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
         dns = any(node.ready for node in kube.nodes.values())
         return ClusterFacts(
@@ -53,22 +54,22 @@ class ModelWorkload:
             return []
         ready = []
         for endpoint in self._endpoints:
-            machine = self._world.network.at(endpoint.address) if endpoint.host else self._world.holder(endpoint.address)
-            if machine is None or endpoint.port != kube.port or not self._world.network.operator_reaches(machine):
+            machine = self._model.network.at(endpoint.address) if endpoint.host else self._model.holder(endpoint.address)
+            if machine is None or endpoint.port != kube.port or not self._model.network.operator_reaches(machine):
                 continue
-            if self._world.control_planes.api_up(machine, kube, self._world.now()):
+            if self._model.control_planes.api_up(machine, kube, self._model.now()):
                 ready.append(endpoint.host)
         return ready
 
     async def _latency(self) -> None:
-        await asyncio.sleep(self._world.timing.sample("api-call"))
+        await asyncio.sleep(self._model.timing.sample("api-call"))
 
     async def _kube(self, what: str) -> ModelKube:
         await self._latency()
-        kube = self._world.control_planes.by_ca.get(self._ca)
+        kube = self._model.control_planes.by_ca.get(self._ca)
         if kube is None or not self._ready(kube) or self._parent.failing:
-            raise TransientError(f"{what}: no control-plane host answered", reason="EndpointUnreachable")
-        self._world.control_planes.sync_nodes(kube, self._world.now())
+            raise TransientError(f"{what}: no control-plane host answered", reason=Reason.ENDPOINT_UNREACHABLE)
+        self._model.control_planes.sync_nodes(kube, self._model.now())
         return kube
 
     async def kubeadm_version(self) -> str:
@@ -83,7 +84,7 @@ class ModelWorkload:
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Create a bootstrap token or extend it."""
         kube = await self._kube("creating a bootstrap token")
-        kube.tokens[token] = max(kube.tokens.get(token, 0.0), self._world.now() + ttl)
+        kube.tokens[token] = max(kube.tokens.get(token, 0.0), self._model.now() + ttl)
 
     async def patch_node(self, name: str, labels: Mapping[str, str | None], taints: Sequence[tuple[str, str, str]] | None) -> None:
         """Set labels and taints."""
@@ -106,6 +107,12 @@ class ModelWorkload:
         if node.unschedulable != value:
             node.unschedulable = node.cordoned = value
 
+    async def unsettled_proxies(self) -> int:
+        """Pods of kube-proxy that wait for their replacement, and those on Nodes that are not Ready."""
+        kube = await self._kube("looking at kube-proxy")
+        waiting = sum(until > self._model.now() for until in kube.proxies_replaced_at)
+        return waiting + sum(not node.ready for node in kube.nodes.values())
+
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Evict half of the node's pods. Returns the number of remaining pods, and why an eviction is blocked."""
         kube = await self._kube(f"evicting pods of {node}")
@@ -113,6 +120,8 @@ class ModelWorkload:
         blocked = kube.blocked_evictions.get(node, "")
         if blocked:
             return max(found.pods, 1), blocked
+        if found.ready and any(until > self._model.now() for until in kube.proxies_replaced_at):
+            kube.drained_without_proxy.add(node)
         left, found.pods = found.pods // 2, found.pods // 2
         return left, ""
 
@@ -128,11 +137,11 @@ class ModelWorkload:
         if node is None or node.uid != uid:
             return
         del kube.nodes[name]
-        self._world.note(f"node {name} deleted")
+        self._model.note(f"node {name} deleted")
 
     async def encrypt_secrets(self) -> None:
         """Write every Secret again."""
-        (await self._kube("encrypting Secrets")).encrypted_at = self._world.now()
+        (await self._kube("encrypting Secrets")).encrypted_at = self._model.now()
 
     async def bind_roles(self, *, admins: bool) -> None:
         """Create kubeadm's role bindings."""

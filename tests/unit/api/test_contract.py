@@ -56,7 +56,7 @@ def test_what_tools_conclude(row: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("assessment", "verdicts"),
+    ("assessment", "readings"),
     [
         (Assessment(ALL_TRUE, applied=True), ("Current", True, "Healthy")),
         (Assessment(ALL_TRUE, working=WORK), ("InProgress", False, "Progressing")),
@@ -77,9 +77,9 @@ def test_what_tools_conclude(row: dict[str, Any]) -> None:
         (Assessment(ALL_TRUE, paused=True, deleting=True), ("Terminating", False, "Progressing")),
     ],
 )
-def test_what_tools_conclude_from_what_we_write(assessment: Assessment, verdicts: tuple[str, bool, str]) -> None:
+def test_what_tools_conclude_from_what_we_write(assessment: Assessment, readings: tuple[str, bool, str]) -> None:
     obj = written(assessment)
-    assert (kstatus(obj), kubectl_wait(obj, "Ready"), argo(obj, HEALTH_CHECK)) == verdicts
+    assert (kstatus(obj), kubectl_wait(obj, "Ready"), argo(obj, HEALTH_CHECK)) == readings
 
 
 def test_a_new_generation_is_in_progress_from_the_first_write_on() -> None:

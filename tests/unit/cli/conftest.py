@@ -25,14 +25,14 @@ from simulator.model.certs import ModelCerts
 from simulator.model.host import ModelHosts
 from simulator.model.images import CNI, ROOTFS, ModelImages
 from simulator.model.machine import Machine
+from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
-from simulator.model.world import ModelWorld
 
 CRD = Path(__file__).parents[3] / "crds/sealclusters.sealcluster.io.yaml"
 GOLDEN = Path(__file__).parents[2] / "golden/cli"
 PASSWORD = "secret"
 LIMIT = 50_000.0
-"""Virtual seconds after which a test's world ends."""
+"""Virtual seconds after which a test's model ends."""
 
 
 class ModelShell:
@@ -53,10 +53,10 @@ class ModelConnections:
         self.chance = random.Random(1)
 
     def ports(self, management):
-        world = self.environment.world
+        model = self.environment.model
         clock = VirtualClock()
         return Ports(
-            hosts=ModelHosts(world, clock),
+            hosts=ModelHosts(model, clock),
             images=self.environment.images,
             certs=self.environment.certs,
             management=management,
@@ -79,7 +79,7 @@ class ModelConnections:
 
 
 class ModelEnvironment:
-    """One world that outlives every command, in one virtual loop."""
+    """One model that outlives every command, in one virtual loop."""
 
     def __init__(self):
         self.loop = VirtualLoop(LIMIT)
@@ -91,10 +91,10 @@ class ModelEnvironment:
         self.planes = []
 
     async def _make(self):
-        self.world = ModelWorld(seed=7)
-        self.images = ModelImages(self.world.timing)
-        self.certs = ModelCerts(self.world.timing)
-        self.workloads = ModelWorkloads(self.world)
+        self.model = Model(seed=7)
+        self.images = ModelImages(self.model.timing)
+        self.certs = ModelCerts(self.model.timing)
+        self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
 
     @functools.cached_property
@@ -129,12 +129,12 @@ class ModelEnvironment:
 
     def power_off(self, machine):
         async def pull_the_plug():
-            self.world.power_off(machine)
+            self.model.power_off(machine)
 
         self.loop.run_until_complete(pull_the_plug())
 
     def end(self):
-        self.loop.run_until_complete(self.world.end())
+        self.loop.run_until_complete(self.model.end())
         self.images.close()
         self.loop.close()
 
@@ -160,7 +160,7 @@ class CommandLine:
         made = {name: Machine(name, f"10.0.0.{number}") for number, name in enumerate(names, 11)}
         for name, machine in made.items():
             machine.host_key = "ssh-ed25519 " + base64.b64encode(b"key of " + name.encode()).decode()
-            self.environment.world.add(machine)
+            self.environment.model.add(machine)
         return made
 
     def __call__(self, *words: str, stdin: str | None = None, program: str = "sealcluster", env: dict[str, str] | None = None) -> Done:

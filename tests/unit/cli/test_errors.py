@@ -58,13 +58,13 @@ def test_immutable_fields_of_a_running_cluster_cannot_be_changed(cli, apply, man
     cli.machines("a")
     assert apply(manifest).code == 0
     before = (cli.state / "default/cluster.yaml").read_text()
-    calls = dict(cli.environment.world.ledger.calls)
+    calls = dict(cli.environment.model.ledger.calls)
     manifest["spec"]["network"] = {"podSubnet": "10.128.0.0/16"}
     done = apply(manifest)
     assert done.code == 2
     assert done.err.startswith("sealcluster: spec.network.podSubnet: cannot be changed from 100.64.0.0/10 to 10.128.0.0/16")
     assert (cli.state / "default/cluster.yaml").read_text() == before
-    assert dict(cli.environment.world.ledger.calls) == calls
+    assert dict(cli.environment.model.ledger.calls) == calls
 
 
 def test_every_field_can_be_changed_before_the_cluster_exists(cli, apply, manifest):
@@ -169,7 +169,7 @@ def test_verbose_shows_the_log(cli):
 def test_no_secret_is_printed_logged_or_world_readable(cli):
     cli.machines("a")
     cli.password.write_text("c4nary-pa55word\n")
-    cli.environment.world.machine("a").login.password = "c4nary-pa55word"
+    cli.environment.model.machine("a").login.password = "c4nary-pa55word"
     done = [cli.run("-vv"), cli("status"), cli("status", "-o", "yaml"), cli("plan", "-o", "json"), cli("gen", ROOTFS)]
     assert all("c4nary" not in d.out + d.err for d in done)
     holders = [p for p in cli.state.rglob("*") if p.is_file() and b"c4nary" in p.read_bytes()]
@@ -218,8 +218,8 @@ def test_a_state_record_without_made_from_is_completed(cli, apply, manifest):
 
 def test_a_change_during_kubeadm_init_is_reported_as_immutable(cli, apply, manifest):
     cli.machines("a")
-    world, seconds = cli.environment.world, 40.0
-    while not any(step == "kubeadm-init" for _, step, _, _ in world.ledger.starts):
+    model, seconds = cli.environment.model, 40.0
+    while not any(step == "kubeadm-init" for _, step, _, _ in model.ledger.starts):
         cli.environment.interrupt_after = seconds
         assert apply(manifest).code == 130
     asked = yaml.safe_load(yaml.safe_dump(manifest))

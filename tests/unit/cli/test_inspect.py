@@ -20,7 +20,7 @@ def test_plan_of_a_new_cluster(cli, manifest, golden):
     assert done.code == 0
     golden("plan-new.txt", done.out)
     assert not (cli.state / "default").exists()
-    assert [m.owner for m in cli.environment.world.machines.values()] == [None, None]
+    assert [m.owner for m in cli.environment.model.machines.values()] == [None, None]
 
 
 def test_plan_as_data(cli, manifest):
@@ -46,11 +46,11 @@ def test_observing_does_not_change_the_fencing_number(cli):
     cli.machines("a")
     cli.run()
     before = (cli.state / "default/state.json").read_bytes()
-    fence = cli.environment.world.machine("a").fence
+    fence = cli.environment.model.machine("a").fence
     for words in (["plan"], ["status"], ["preflight"]):
         assert cli(*words).code == 0
     assert (cli.state / "default/state.json").read_bytes() == before
-    assert cli.environment.world.machine("a").fence == fence
+    assert cli.environment.model.machine("a").fence == fence
 
 
 def test_exit_code_4_means_not_yet(cli, manifest):
@@ -104,14 +104,14 @@ def test_status_without_a_name_lists_the_clusters_without_connecting(cli):
     cli.machines("a", "b")
     cli.run("--name", "one")
     cli.run("--name", "two", masters="10.0.0.12")
-    calls = dict(cli.environment.world.ledger.calls)
+    calls = dict(cli.environment.model.ledger.calls)
     done = cli("status")
     assert [line.split()[:4] for line in done.out.splitlines()] == [
         ["CLUSTER", "HOSTS", "VERSION", "LAST"],
         ["one", "1", "v1.34.4", "Ready"],
         ["two", "1", "v1.34.4", "Ready"],
     ]
-    assert dict(cli.environment.world.ledger.calls) == calls
+    assert dict(cli.environment.model.ledger.calls) == calls
     refused = cli("plan")
     assert refused.code == 2
     assert "name one of one, two" in refused.err

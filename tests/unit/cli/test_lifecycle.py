@@ -8,6 +8,8 @@ import yaml
 from sealcluster.cli.state import cluster_lock
 from simulator.model.images import CNI, ROOTFS
 
+pytestmark = pytest.mark.scenarios
+
 
 def test_run_creates_a_cluster_and_prints_how_to_use_it(cli):
     cli.machines("a", "b", "c", "d")
@@ -31,17 +33,17 @@ def test_fingerprints_of_keys_accepted_on_first_use_are_printed_once(cli):
 def test_the_same_run_again_has_nothing_to_do(cli):
     cli.machines("a")
     cli.run()
-    starts = dict(cli.environment.world.ledger.init_starts)
+    starts = dict(cli.environment.model.ledger.init_starts)
     done = cli.run()
     assert done.code == 0
     assert "default is ready: 1 node, Kubernetes v1.34.4 (nothing to do)" in done.err
-    assert dict(cli.environment.world.ledger.init_starts) == starts
+    assert dict(cli.environment.model.ledger.init_starts) == starts
 
 
 def test_run_fails_while_etcd_is_out_of_space(cli):
     cli.machines("a")
     cli.run()
-    (kube,) = cli.environment.world.control_planes.by_ca.values()
+    (kube,) = cli.environment.model.control_planes.by_ca.values()
     kube.etcd.alarm = True
     done = cli.run()
     assert done.code == 3
@@ -57,7 +59,7 @@ def test_an_interrupted_run_resumes(cli):
     done = cli.run(nodes="10.0.0.12")
     assert done.code == 0, done.err
     assert "claim" not in done.err
-    assert set(cli.environment.world.ledger.init_successes.values()) == {1}
+    assert set(cli.environment.model.ledger.init_successes.values()) == {1}
     assert cli.environment.opened == cli.environment.closed
 
 
@@ -107,7 +109,7 @@ def test_the_output_of_status_can_be_edited_and_applied(cli):
     assert cli("apply", "-f", str(file)).code == 0
     status = json.loads(cli("status", "-o", "json").out)
     assert (status["metadata"]["generation"], status["status"]["nodes"]["desired"]) == (2, 1)
-    assert cli.environment.world.machine("b").leftovers() == ()
+    assert cli.environment.model.machine("b").leftovers() == ()
 
 
 def test_apply_replaces_a_stored_manifest_that_cannot_be_read(cli):
@@ -147,7 +149,7 @@ def test_delete_reset_cleans_hosts_and_removes_all_records(cli):
     done = cli("delete", "default", "--reset", "--yes")
     assert done.code == 0, done.err
     assert not (cli.state / "default").exists()
-    assert [m.leftovers() for m in cli.environment.world.machines.values()] == [(), ()]
+    assert [m.leftovers() for m in cli.environment.model.machines.values()] == [(), ()]
     assert cli("status").code == 2
 
 
@@ -169,11 +171,11 @@ def test_delete_retain_changes_no_host_and_apply_manages_the_cluster_again(cli):
     cli.run()
     file = cli.folder / "kept.yaml"
     file.write_text(cli("status", "-o", "yaml").out)
-    calls = dict(cli.environment.world.ledger.calls)
+    calls = dict(cli.environment.model.ledger.calls)
     done = cli("delete", "--yes")
     assert done.code == 0
     assert "keeps running" in done.err
-    assert dict(cli.environment.world.ledger.calls) == calls
+    assert dict(cli.environment.model.ledger.calls) == calls
     assert (cli.state / "default/pki/ca.key").is_file()
     unmanaged = cli("status")
     assert (unmanaged.code, "remedy: to manage it again, apply its manifest" in unmanaged.err) == (2, True)

@@ -15,6 +15,8 @@ from sealcluster.rules.preflight import Check
 from sealcluster.status.preflight_report import dumps
 from simulator.model.images import CNI, ROOTFS
 
+pytestmark = pytest.mark.scenarios
+
 STATUS = {
     "observedGeneration": 1,
     "phase": "Provisioning",
@@ -216,13 +218,13 @@ def test_watch_ends_when_the_object_is_deleted(plane):
             merge = "application/merge-patch+json"
             await server.request("PATCH", f"{path}/status", doing="writing", content_type=merge, body={"status": {"phase": phase}})
 
-    async def story():
+    async def scenario():
         for phase in ("Updating", "down", None):
             await asyncio.sleep(40)
             await change(phase)
 
     async def soon():
-        return plane.environment.loop.create_task(story())
+        return plane.environment.loop.create_task(scenario())
 
     task = plane.environment.loop.run_until_complete(soon())
     done = plane("status", "default", "-n", "clusters", "-w", "--exit-code")

@@ -13,6 +13,8 @@ from simulator.clock import VirtualClock
 
 from .conftest import ModelConnections
 
+pytestmark = pytest.mark.scenarios
+
 PIVOT = ("pivot", "default", "-n", "clusters")
 
 
@@ -70,7 +72,7 @@ def test_the_operator_takes_over_and_changes_no_host(cli):
     cli.machines("a", "b")
     assert cli.run(nodes="10.0.0.12").code == 0
     fence = json.loads((cli.state / "default/state.json").read_text())["fence"]
-    ledger, machines = cli.environment.world.ledger, cli.environment.world.machines.values()
+    ledger, machines = cli.environment.model.ledger, cli.environment.model.machines.values()
     starts = dict(ledger.starts)
     before = {m.name: (dict(m.journal), m.fence) for m in machines}
     done = cli(*PIVOT)
@@ -202,9 +204,9 @@ def test_pivot_resumes_after_any_outage(made):
             assert objects(made) == {}
     assert broken > 3
     assert tried.code == 0
-    starts = dict(made.environment.world.ledger.starts)
+    starts = dict(made.environment.model.ledger.starts)
     operate(made, is_ready)
-    assert dict(made.environment.world.ledger.starts) == starts
+    assert dict(made.environment.model.ledger.starts) == starts
 
 
 def test_a_refused_object_cancels_the_handover(made):
@@ -215,9 +217,9 @@ def test_a_refused_object_cancels_the_handover(made):
     made.environment.kube.forbidden = set()
     assert made.run().code == 0
     assert made(*PIVOT).code == 0
-    starts = dict(made.environment.world.ledger.starts)
+    starts = dict(made.environment.model.ledger.starts)
     operate(made, is_ready)
-    assert dict(made.environment.world.ledger.starts) == starts
+    assert dict(made.environment.model.ledger.starts) == starts
     del made.environment.kube.store.objects["sealclusters", "clusters", "default"]
     stale = made(*PIVOT)  # an operator has worked on it since
     assert stale.code == 2
@@ -231,5 +233,5 @@ def test_the_operator_finishes_a_cluster_that_run_began(cli):
     assert cli.run().code == 130
     assert cli(*PIVOT).code == 0
     operate(cli, is_ready)
-    assert cli.environment.world.ledger.violations == []
-    assert set(cli.environment.world.ledger.init_successes.values()) == {1}
+    assert cli.environment.model.ledger.violations == []
+    assert set(cli.environment.model.ledger.init_successes.values()) == {1}

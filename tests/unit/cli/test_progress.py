@@ -17,11 +17,11 @@ from sealcluster.status.conditions import ConditionValue
 
 
 @pytest.fixture(scope="module")
-def story(tmp_path_factory):
+def scenario(tmp_path_factory):
     """Every report of one creation."""
     from .conftest import CommandLine
 
-    line = CommandLine(tmp_path_factory.mktemp("story"))
+    line = CommandLine(tmp_path_factory.mktemp("scenario"))
     line.machines("a", "b")
     reports = []
     real, progress.ProgressLines.update = progress.ProgressLines.update, lambda _self, report: reports.append(report)
@@ -47,16 +47,16 @@ def drawn(report, height=24):
     return [line.rstrip() for line in re.sub(r"\x1b\[[0-9;]*m", "", console.file.getvalue()).splitlines()]
 
 
-def test_each_event_is_printed_once(story):
+def test_each_event_is_printed_once(scenario):
     changes = ReportChanges()
-    lines = [line for report in story for line in changes.next(report)]
+    lines = [line for report in scenario for line in changes.next(report)]
     texts = [line.text for line in lines]
     assert texts.count("default-w1: join the cluster") == 1
     assert sum("on first use" in text for text in texts) == 2
     assert [text for text in texts if "initialising the control plane" in text] == ["initialising the control plane 0/1"]
     again = ReportChanges()
-    again.next(story[0])
-    assert again.next(story[0]) == []
+    again.next(scenario[0])
+    assert again.next(scenario[0]) == []
 
 
 def with_failure(report, count):
@@ -65,9 +65,9 @@ def with_failure(report, count):
     return replace(report, problems=(problem,), view=replace(report.view, failures={"guests/x": failure}))
 
 
-def test_a_failure_is_printed_once_with_its_last_lines(story):
+def test_a_failure_is_printed_once_with_its_last_lines(scenario):
     changes = ReportChanges()
-    before = story[-1]
+    before = scenario[-1]
     changes.next(before)
     texts = [line.text for line in changes.next(with_failure(before, 1))]
     assert texts[:7] == ["GuestFailed: running guest: exit code 1", "  remedy: read its lines", *(f"    line {n}" for n in range(4, 9))]
@@ -76,20 +76,20 @@ def test_a_failure_is_printed_once_with_its_last_lines(story):
     assert [line for line in changes.next(with_failure(before, 1)) if line.kind == "problem"]
 
 
-def test_differences_of_a_cleaned_host_are_printed_once_and_shortened(story):
+def test_differences_of_a_cleaned_host_are_printed_once_and_shortened(scenario):
     changes = ReportChanges()
-    changes.next(story[-1])
-    cleaned = replace(story[-1], view=replace(story[-1].view, differences={"w1": tuple(f"/etc/{n} (new)" for n in range(12))}))
+    changes.next(scenario[-1])
+    cleaned = replace(scenario[-1], view=replace(scenario[-1].view, differences={"w1": tuple(f"/etc/{n} (new)" for n in range(12))}))
     (line,) = changes.next(cleaned)
     assert line.text.startswith("w1 is clean")
     assert line.text.endswith("/etc/8 (new), /etc/9 (new) and 2 more")
     assert changes.next(cleaned) == []
 
 
-def test_lines_carry_the_time_and_no_markup(story):
+def test_lines_carry_the_time_and_no_markup(scenario):
     console = Console(file=io.StringIO(), width=300)
     with ProgressLines(console) as narrator:
-        for report in story[:20]:
+        for report in scenario[:20]:
             narrator.update(report)
         narrator.print("[bold]as it is[/bold]")
     lines = console.file.getvalue().splitlines()
@@ -97,8 +97,8 @@ def test_lines_carry_the_time_and_no_markup(story):
     assert lines[-1].endswith("[bold]as it is[/bold]")
 
 
-def test_the_live_display_shows_phase_bar_and_hosts(story):
-    busy = next(r for r in story if any(a.host == "default-w1" and a.type.name == "join" for a in r.running.values()))
+def test_the_live_display_shows_phase_bar_and_hosts(scenario):
+    busy = next(r for r in scenario if any(a.host == "default-w1" and a.type.name == "join" for a in r.running.values()))
     lines = drawn(busy)
     assert "default" in lines[0]
     assert "joining workers 0/1" in lines[0]
@@ -108,7 +108,7 @@ def test_the_live_display_shows_phase_bar_and_hosts(story):
     assert re.fullmatch(r"└─ default-w1 +worker +Joining +.*join.*", lines[2])
 
 
-def test_the_live_display_before_the_first_report(story):
+def test_the_live_display_before_the_first_report(scenario):
     assert "connecting to the hosts" in drawn(None)[0]
 
 
@@ -124,18 +124,18 @@ def many(report, count):
     return replace(report, view=view, problems=(extra["x777"].error,))
 
 
-def test_a_large_cluster_shows_the_most_important_hosts(story):
-    lines = drawn(many(story[-1], 1000), height=12)
+def test_a_large_cluster_shows_the_most_important_hosts(scenario):
+    lines = drawn(many(scenario[-1], 1000), height=12)
     assert len(lines) <= 12
     assert any("x777" in line and "permission denied" in line for line in lines)
     assert "994 more" in lines[-1]
     assert "of 1002 are Ready" in lines[-1]
 
 
-def test_live_progress_keeps_important_events_and_restores_the_terminal(story):
+def test_live_progress_keeps_important_events_and_restores_the_terminal(scenario):
     console = terminal()
     with LiveProgress("default", console) as live:
-        for report in story:
+        for report in scenario:
             live.update(report)
         live.print("done", "green")
     text = console.file.getvalue()
@@ -154,13 +154,13 @@ def test_live_progress_needs_a_terminal_without_the_log(monkeypatch, tty, verbos
     assert isinstance(make_progress("default", verbose=verbose), kind)
 
 
-def test_an_unhealthy_cluster_reports_what_it_waits_for(story):
+def test_an_unhealthy_cluster_reports_what_it_waits_for(scenario):
     """Nothing is left to do and nothing fails, yet a node is not Ready: silence would look like a hang."""
     details = {
-        **story[-1].assessment.details,
+        **scenario[-1].assessment.details,
         ConditionType.WORKERS_READY: ConditionValue.false(Reason.NODES_NOT_READY, "0 of 2 nodes are Ready"),
     }
-    sick = replace(story[-1], step=None, assessment=replace(story[-1].assessment, details=details))
+    sick = replace(scenario[-1], step=None, assessment=replace(scenario[-1].assessment, details=details))
     assert "0 of 2 nodes are Ready" in drawn(sick)[0]
     assert "0 of 2 nodes are Ready" in [line.text for line in ReportChanges().next(sick)]
-    assert waiting_for(story[-1]) == ""
+    assert waiting_for(scenario[-1]) == ""

@@ -15,6 +15,8 @@ from simulator.fake_store import content_of
 
 from .test_pivot import PIVOT, is_ready, objects, operate
 
+pytestmark = pytest.mark.scenarios
+
 
 def records_of(cli):
     """What a backup of the cluster holds."""
@@ -41,7 +43,7 @@ def recover(cli, backup, *more):
 
 def test_after_the_state_directory_is_lost_the_cluster_is_managed_as_it_is(cli, backup):
     shutil.rmtree(cli.state)
-    started = dict(cli.environment.world.ledger.starts)
+    started = dict(cli.environment.model.ledger.starts)
     asked = recover(cli, backup)
     assert (asked.code, "changes of its spec and hosts since 2027-01-15T08:00:00Z are missing" in asked.err) == (2, True)
     assert not (cli.state / "default").exists()
@@ -50,13 +52,13 @@ def test_after_the_state_directory_is_lost_the_cluster_is_managed_as_it_is(cli, 
     assert "a backup of default from 2027-01-15T08:00:00Z" in done.err
     assert "sealcluster retry default --key FILE" in done.err
     assert cli("retry", "default", "--password-file", str(cli.password)).err.splitlines()[-2].endswith("(nothing to do)")
-    new = {key[1] for key in cli.environment.world.ledger.starts if key not in started}
+    new = {key[1] for key in cli.environment.model.ledger.starts if key not in started}
     assert new <= {"fence"}, new
 
 
 def test_an_operator_takes_the_cluster_over_from_a_backup(cli, backup):
     shutil.rmtree(cli.state)
-    started = dict(cli.environment.world.ledger.starts)
+    started = dict(cli.environment.model.ledger.starts)
     done = recover(cli, backup, "--yes", "-n", "clusters")
     assert done.code == 0, done.err
     assert f"your own Secret {CREDENTIALS}" in done.err
@@ -64,7 +66,7 @@ def test_an_operator_takes_the_cluster_over_from_a_backup(cli, backup):
     secret = {"metadata": {"name": CREDENTIALS}, "data": {"password": "c2VjcmV0"}}
     cli.environment.run(KubeClient(cli.environment.kube).create(SECRETS, secret, "clusters"))
     assert operate(cli, is_ready)["nodes"]["ready"] == 2
-    new = {key[1] for key in cli.environment.world.ledger.starts if key not in started}
+    new = {key[1] for key in cli.environment.model.ledger.starts if key not in started}
     assert new <= {"fence"}, new
 
 
@@ -72,8 +74,8 @@ def test_a_lost_control_plane_is_built_again_from_the_backup(cli, tmp_path):
     machines = cli.machines("a", "b", "c", "d")
     assert cli.run(masters="10.0.0.11-10.0.0.13", nodes="10.0.0.14").code == 0
     assert cli("snapshots", "--take").code == 0
-    world = cli.environment.world
-    world.kube_of(json.loads((cli.state / "default/state.json").read_text())["cluster_id"]).nodes["default-w1"].labels["written"] = "later"
+    model = cli.environment.model
+    model.kube_of(json.loads((cli.state / "default/state.json").read_text())["cluster_id"]).nodes["default-w1"].labels["written"] = "later"
     backup = write_backup(tmp_path / "default.age", records_of(cli), content_of(machines["a"].snapshots[0]))
     shutil.rmtree(cli.state)
     refused = recover(cli, backup, "--rebuild", "--yes", "-n", "clusters")
@@ -164,14 +166,14 @@ def test_keys_that_are_newer_than_the_backup_stay_on_the_hosts(cli, tmp_path, ch
     newer = {file.name: file.read_bytes() for file in kept.iterdir()}
     shutil.rmtree(cli.state)
     assert recover(cli, old, "--yes").code == 0
-    started = dict(cli.environment.world.ledger.starts)
+    started = dict(cli.environment.model.ledger.starts)
 
     retry = ("retry", "default", "--password-file", str(cli.password))
     refused = cli(*retry)
     assert refused.code == 3
     assert f"the records come from a backup that is older than the keys on default-m1: {path}" in refused.err
     assert machine.files.text(path) == key
-    assert {name[1] for name in cli.environment.world.ledger.starts if name not in started} <= {"fence"}
+    assert {name[1] for name in cli.environment.model.ledger.starts if name not in started} <= {"fence"}
 
     for name, data in newer.items():  # as the remedy says
         (kept / name).write_bytes(data)

@@ -56,11 +56,11 @@ def running_cluster(cli, release):
     kubeconfig = (cli.state / "default/kubeconfig").read_text()
     copy_state_directory(cli, directory)
     (cli.state / "default/kubeconfig").write_text(kubeconfig)
-    return set(cli.environment.world.ledger.starts)
+    return set(cli.environment.model.ledger.starts)
 
 
 def steps_since(cli, started):
-    return {key[1] for key in cli.environment.world.ledger.starts if key not in started} - {"fence"}
+    return {key[1] for key in cli.environment.model.ledger.starts if key not in started} - {"fence"}
 
 
 def test_no_file_of_a_release_was_edited():

@@ -10,6 +10,8 @@ from simulator.model import etcd_ops
 from simulator.model.execution import Failed
 from simulator.model.machine import ETCD_DATA
 
+pytestmark = pytest.mark.scenarios
+
 
 @pytest.mark.thorough
 def test_a_cluster_is_restored_after_a_confirmation(cli):

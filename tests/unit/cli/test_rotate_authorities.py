@@ -1,7 +1,11 @@
 """sealcluster rotate-authorities: in two steps, or at once."""
 
+import pytest
+
 from sealcluster.cli.state.records import Records
 from sealcluster.core.authorities import replaced, rotating
+
+pytestmark = pytest.mark.scenarios
 
 
 def authorities(cli):

@@ -1,7 +1,11 @@
 """sealcluster rotate-encryption-key."""
 
+import pytest
+
 from sealcluster.cli.state.records import Records
 from sealcluster.pki.encryption import encryption_keys, key_names
+
+pytestmark = pytest.mark.scenarios
 
 
 def keys(cli):

@@ -16,7 +16,7 @@ class Stuck:
         raise TimeoutError("a disk that does not answer")
 
 
-class Wish:
+class Request:
     name = "demo"
 
 
@@ -24,7 +24,7 @@ class Wish:
 async def test_a_timeout_in_the_engine_is_not_taken_for_that_of_the_command(monkeypatch, within):
     monkeypatch.setattr(session, "Engine", Stuck)
     with pytest.raises(TimeoutError, match="a disk that does not answer") as caught:
-        await session.converge(Wish(), None, lambda _report: None, within)
+        await session.converge(Request(), None, lambda _report: None, within)
     assert not isinstance(caught.value, TransientError)
 
 

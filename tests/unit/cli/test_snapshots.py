@@ -5,6 +5,8 @@ import json
 import pytest
 import yaml
 
+pytestmark = pytest.mark.scenarios
+
 MASTERS = "10.0.0.11-10.0.0.13"
 
 

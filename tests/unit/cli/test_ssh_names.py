@@ -84,9 +84,19 @@ def test_each_host_and_the_jump_host_get_their_own_key(configured):
     assert [key(spec["ssh"]), key(spec["hosts"][1]["ssh"]), key(spec["ssh"]["bastion"])] == ["first key", "second key", "third key"]
 
 
+def test_the_stored_passphrase_of_one_key_is_not_copied_to_another(configured):
+    (configured.folder / "passphrase").write_text("of the first key")
+    configured("run", ROOTFS, CNI, "--masters", "one", "--passphrase-file", str(configured.folder / "passphrase"), "--timeout", "5s")
+    configured("run", ROOTFS, CNI, "--masters", "one", "--nodes", "two", "--timeout", "5s")
+    secrets = [json.loads(path.read_text()) for path in (configured.state / "default/secrets").glob("*.json")]
+    passphrases = {secret["ssh-privatekey"]: secret.get("passphrase") for secret in secrets if "ssh-privatekey" in secret}
+    assert passphrases["second key"] is None
+    assert "of the first key" in passphrases.values()
+
+
 def test_a_key_that_only_the_agent_has_is_enough_but_not_for_the_operator(cli):
     cli.machines("a")["a"].login.agent = "/run/agent"
-    cli.environment.world.network.names["a.example.com"] = "10.0.0.11"
+    cli.environment.model.network.names["a.example.com"] = "10.0.0.11"
     agent = {"SSH_AUTH_SOCK": "/run/agent"}
     done = cli("run", ROOTFS, CNI, "--masters", "a.example.com", env=agent)
     assert (done.code, "using the keys of ssh-agent" in done.err) == (0, True)

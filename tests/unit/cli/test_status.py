@@ -81,7 +81,7 @@ def test_a_full_disk_hides_no_result(cli, monkeypatch, command):
 def test_watch_without_a_terminal_prints_changes(cli):
     machines = cli.machines("a")
     cli.run()
-    real = cli.environment.world.power_off
+    real = cli.environment.model.power_off
     cli.environment.interrupt_after = 150.0
 
     async def soon():

@@ -35,7 +35,7 @@ BOMB = kubeconfig().replace(
 )
 
 
-class World:
+class Rig:
     """A management plane with one SealCluster and Argo CD's namespace."""
 
     def __init__(self) -> None:
@@ -73,24 +73,24 @@ class World:
         return found and {key: base64.b64decode(value).decode() for key, value in found["data"].items()}
 
 
-def story(tell):
+def scenario(tell):
     async def main():
-        world = World()
-        await world.make()
+        model = Rig()
+        await model.make()
         try:
-            await tell(world)
+            await tell(model)
         finally:
-            await world.registrar.close()
+            await model.registrar.close()
 
     run(main(), limit=100_000)
 
 
 def test_a_ready_cluster_is_registered_with_what_argo_cd_needs():
-    async def tell(world):
-        world.see()
-        assert await world.found() is None
-        world.see(ready=True)
-        found = await world.found()
+    async def tell(model):
+        model.see()
+        assert await model.found() is None
+        model.see(ready=True)
+        found = await model.found()
         assert (found["name"], found["server"]) == ("tenant.demo", "https://10.0.0.1:6443")
         assert json.loads(found["config"]) == {
             "tlsClientConfig": {
@@ -101,42 +101,42 @@ def test_a_ready_cluster_is_registered_with_what_argo_cd_needs():
                 "keyData": base64.b64encode(b"KEY").decode(),
             }
         }
-        labels = world.kube.store.objects["secrets", "argocd", secret_name("tenant", "demo")]["metadata"]["labels"]
+        labels = model.kube.store.objects["secrets", "argocd", secret_name("tenant", "demo")]["metadata"]["labels"]
         assert labels["argocd.argoproj.io/secret-type"] == "cluster"
         assert ARGOCD_LABEL not in labels
 
-    story(tell)
+    scenario(tell)
 
 
 def test_it_follows_the_masters_and_renewed_certificates():
-    async def tell(world):
-        world.see(ready=True)
-        await world.found()
-        management = KubeManagement(world.client, "tenant", "demo")
+    async def tell(model):
+        model.see(ready=True)
+        await model.found()
+        management = KubeManagement(model.client, "tenant", "demo")
         await management.save_kubeconfig(kubeconfig("https://10.0.0.2:6443"))
-        world.see(ready=False, endpoint="https://10.0.0.2:6443")  # sick, and still registered
-        assert (await world.found())["server"] == "https://10.0.0.2:6443"
+        model.see(ready=False, endpoint="https://10.0.0.2:6443")  # sick, and still registered
+        assert (await model.found())["server"] == "https://10.0.0.2:6443"
         await management.save_kubeconfig(kubeconfig("https://10.0.0.2:6443", "RENEWED"))
-        renewed = json.loads((await world.found(2 * REFRESH_SECONDS))["config"])["tlsClientConfig"]
+        renewed = json.loads((await model.found(2 * REFRESH_SECONDS))["config"])["tlsClientConfig"]
         assert base64.b64decode(renewed["certData"]) == b"RENEWED"
-        count = len(world.kube.requests)
+        count = len(model.kube.requests)
         for _ in range(50):
-            world.see(ready=True, endpoint="https://10.0.0.2:6443")
+            model.see(ready=True, endpoint="https://10.0.0.2:6443")
         await asyncio.sleep(5)
-        assert len(world.kube.requests) == count
+        assert len(model.kube.requests) == count
 
-    story(tell)
+    scenario(tell)
 
 
 def test_a_tenant_cannot_choose_the_server_that_argo_cd_speaks_to():
-    async def tell(world):
-        await world.tamper(kubeconfig(EVIL))
-        world.see(ready=True)
-        assert (await world.found())["server"] == "https://10.0.0.1:6443"
-        world.see(ready=True, endpoint=None)  # sick: where it was found last
-        assert (await world.found(2 * REFRESH_SECONDS))["server"] == "https://10.0.0.1:6443"
+    async def tell(model):
+        await model.tamper(kubeconfig(EVIL))
+        model.see(ready=True)
+        assert (await model.found())["server"] == "https://10.0.0.1:6443"
+        model.see(ready=True, endpoint=None)  # sick: where it was found last
+        assert (await model.found(2 * REFRESH_SECONDS))["server"] == "https://10.0.0.1:6443"
 
-    story(tell)
+    scenario(tell)
 
 
 @pytest.mark.timeout(20)
@@ -156,122 +156,122 @@ def test_a_tenant_cannot_choose_the_server_that_argo_cd_speaks_to():
     ids=["no kubeconfig", "deep", "empty", "a bomb", "long", "a program", "a file", "no check", "a proxy"],
 )
 def test_what_is_no_kubeconfig_of_ours_is_not_registered_until_it_is_mended(text, caplog):
-    async def tell(world):
-        await world.tamper(text)
-        world.see(ready=True)
-        assert await world.found() is None
+    async def tell(model):
+        await model.tamper(text)
+        model.see(ready=True)
+        assert await model.found() is None
         assert "reading the kubeconfig in Secret tenant/demo-kubeconfig" in caplog.text
-        await world.tamper(kubeconfig())
-        assert await world.found(60) is not None
+        await model.tamper(kubeconfig())
+        assert await model.found(60) is not None
 
-    story(tell)
+    scenario(tell)
 
 
 @pytest.mark.parametrize("how", ["unlabelled", "deleted", "gone"])
 def test_it_goes(how):
-    async def tell(world):
-        world.see(ready=True)
-        assert await world.found()
+    async def tell(model):
+        model.see(ready=True)
+        assert await model.found()
         if how == "gone":
-            world.registrar.delete("tenant", "demo")
+            model.registrar.delete("tenant", "demo")
         else:
-            world.see(ready=True, labels={} if how == "unlabelled" else None, deleting=how == "deleted")
-        assert await world.found() is None
+            model.see(ready=True, labels={} if how == "unlabelled" else None, deleting=how == "deleted")
+        assert await model.found() is None
 
-    story(tell)
+    scenario(tell)
 
 
 def test_who_did_not_ask_is_not_registered():
-    async def tell(world):
+    async def tell(model):
         for labels in ({}, {ARGOCD_LABEL: "false"}, {ARGOCD_LABEL: ""}):
-            world.see(ready=True, labels=labels)
-            assert await world.found() is None
-        assert {path for method, path in world.kube.requests if method != "GET"} <= {
+            model.see(ready=True, labels=labels)
+            assert await model.found() is None
+        assert {path for method, path in model.kube.requests if method != "GET"} <= {
             "/apis/sealcluster.io/v1alpha1/namespaces/tenant/sealclusters",
             "/api/v1/namespaces/tenant/secrets",
         }
 
-    story(tell)
+    scenario(tell)
 
 
 def test_an_operator_that_has_not_looked_yet_registers_nothing_and_does_once_it_has():
-    async def tell(world):
-        world.see(ready=True, endpoint=None)
-        assert await world.found() is None
-        world.endpoint = "https://10.0.0.1:6443"  # no event comes of it: the status was true all the time
-        assert (await world.found(60))["server"] == "https://10.0.0.1:6443"
+    async def tell(model):
+        model.see(ready=True, endpoint=None)
+        assert await model.found() is None
+        model.endpoint = "https://10.0.0.1:6443"  # no event comes of it: the status was true all the time
+        assert (await model.found(60))["server"] == "https://10.0.0.1:6443"
 
-    story(tell)
+    scenario(tell)
 
 
 def test_another_operator_finds_it_as_it_is():
-    async def tell(world):
-        world.see(ready=True)
-        await world.found()
-        await world.registrar.close()
-        world.registrar = world.start()
-        version = world.kube.store.version
-        world.see(ready=False)  # not Ready at the moment: what was registered stays
-        assert await world.found()
-        world.see(ready=True)
-        assert await world.found()
-        assert world.kube.store.version == version
+    async def tell(model):
+        model.see(ready=True)
+        await model.found()
+        await model.registrar.close()
+        model.registrar = model.start()
+        version = model.kube.store.version
+        model.see(ready=False)  # not Ready at the moment: what was registered stays
+        assert await model.found()
+        model.see(ready=True)
+        assert await model.found()
+        assert model.kube.store.version == version
 
-    story(tell)
+    scenario(tell)
 
 
 def test_what_went_while_nobody_watched_is_swept_up():
-    async def tell(world):
-        world.see(ready=True)
-        await world.found()
-        await ArgoClusters(world.client, "argocd").put("other", "demo", "https://10.0.0.9:6443", kubeconfig())
-        await world.registrar.close()
-        del world.kube.store.objects["sealclusters", "tenant", "demo"]
-        world.registrar = world.start(["tenant"])
-        assert await world.found() is None
-        assert ("secrets", "argocd", secret_name("other", "demo")) in world.kube.store.objects  # another operator's namespace
+    async def tell(model):
+        model.see(ready=True)
+        await model.found()
+        await ArgoClusters(model.client, "argocd").put("other", "demo", "https://10.0.0.9:6443", kubeconfig())
+        await model.registrar.close()
+        del model.kube.store.objects["sealclusters", "tenant", "demo"]
+        model.registrar = model.start(["tenant"])
+        assert await model.found() is None
+        assert ("secrets", "argocd", secret_name("other", "demo")) in model.kube.store.objects  # another operator's namespace
 
-    story(tell)
+    scenario(tell)
 
 
 def test_an_operator_that_leaves_a_cluster_to_another_one_keeps_its_registration_and_stops_caring():
-    async def tell(world):
-        world.see(ready=True)
-        assert await world.found()
-        world.registrar.release("tenant", "demo")
-        await KubeManagement(world.client, "tenant", "demo").save_kubeconfig(kubeconfig(certificate="RENEWED"))
-        found = await world.found(2 * REFRESH_SECONDS)
+    async def tell(model):
+        model.see(ready=True)
+        assert await model.found()
+        model.registrar.release("tenant", "demo")
+        await KubeManagement(model.client, "tenant", "demo").save_kubeconfig(kubeconfig(certificate="RENEWED"))
+        found = await model.found(2 * REFRESH_SECONDS)
         assert base64.b64decode(json.loads(found["config"])["tlsClientConfig"]["certData"]) == b"CERT"
-        await world.client.delete(SEALCLUSTERS, "demo", "tenant")
-        assert await world.found(), "nobody was responsible when it was deleted"
-        world.registrar.remove_orphans()
-        assert await world.found() is None
+        await model.client.delete(SEALCLUSTERS, "demo", "tenant")
+        assert await model.found(), "nobody was responsible when it was deleted"
+        model.registrar.remove_orphans()
+        assert await model.found() is None
 
-    story(tell)
+    scenario(tell)
 
 
 def test_a_secret_of_somebody_else_is_left_alone():
-    async def tell(world):
+    async def tell(model):
         name = secret_name("tenant", "demo")
         body = {"metadata": {"name": name}, "stringData": {"server": "mine"}}
-        await world.kube.request("POST", f"{world.kube.server}/api/v1/namespaces/argocd/secrets", doing="", body=body)
-        world.see(ready=True)
-        assert await world.found() == {"server": "mine"}
-        world.see(labels={})
-        assert await world.found() == {"server": "mine"}
+        await model.kube.request("POST", f"{model.kube.server}/api/v1/namespaces/argocd/secrets", doing="", body=body)
+        model.see(ready=True)
+        assert await model.found() == {"server": "mine"}
+        model.see(labels={})
+        assert await model.found() == {"server": "mine"}
 
-    story(tell)
+    scenario(tell)
 
 
 def test_a_plane_that_is_away_for_a_while():
-    async def tell(world):
-        world.kube.down = True
-        world.see(ready=True)
+    async def tell(model):
+        model.kube.down = True
+        model.see(ready=True)
         await asyncio.sleep(300)
-        world.kube.down = False
-        assert await world.found(300)
+        model.kube.down = False
+        assert await model.found(300)
 
-    story(tell)
+    scenario(tell)
 
 
 def test_a_task_that_crashes_is_logged_with_its_traceback(monkeypatch, caplog):
@@ -280,9 +280,9 @@ def test_a_task_that_crashes_is_logged_with_its_traceback(monkeypatch, caplog):
 
     monkeypatch.setattr(ArgoClusters, "put", put)
 
-    async def tell(world):
-        world.see(ready=True)
-        assert await world.found() is None
+    async def tell(model):
+        model.see(ready=True)
+        assert await model.found() is None
         assert [r.getMessage() for r in caplog.records if r.exc_info] == ["registration of tenant/demo in Argo CD crashed"]
 
-    story(tell)
+    scenario(tell)

@@ -12,8 +12,8 @@ SILENT = Problem("HostUnreachable", "connecting to w2: timed out", "w2", "connec
 
 
 def report(at, *problems, plans=None, ready=None):
-    world = replace(view(spec(1, 2)), monotonic=float(at))
-    found = make_report(world, BY_NAME, {"preflight": PhasePlan(problems=problems), **(plans or {})}, {}, {})
+    model = replace(view(spec(1, 2)), monotonic=float(at))
+    found = make_report(model, BY_NAME, {"preflight": PhasePlan(problems=problems), **(plans or {})}, {}, {})
     return found if ready is None else type("Report", (), {**found.__dict__, "ready": ready})()
 
 
@@ -49,7 +49,7 @@ def test_one_problem_does_not_hide_another():
     assert texts(log.new(report(0, FULL, SILENT))) == [("DiskFull", True), ("HostUnreachable", True)]
 
 
-def test_what_is_in_the_way_of_a_new_wish_is_news():
+def test_what_is_in_the_way_of_a_new_spec_is_news():
     log = EventLog()
     log.new(report(0, FULL))
     log.forget()
@@ -96,8 +96,8 @@ def test_an_acknowledgement_without_effect_is_an_event_only_while_the_host_is_ou
     lost = replace(here.hosts["w1"], facts=None, error=SILENT)
 
     def events(value, **hosts):
-        world = replace(here, annotations={"sealcluster.io/acknowledge-lost": value}, hosts={**here.hosts, **hosts})
-        return [e.text for e in EventLog().new(make_report(world, BY_NAME, {}, {}, {})) if "acknowledge-lost" in e.text]
+        model = replace(here, annotations={"sealcluster.io/acknowledge-lost": value}, hosts={**here.hosts, **hosts})
+        return [e.text for e in EventLog().new(make_report(model, BY_NAME, {}, {}, {})) if "acknowledge-lost" in e.text]
 
     assert "use w1=id-w1" in events("w1=wrong, w9=gone", w1=replace(lost, spec=None))[0]
     assert "w1 is still in spec.hosts" in events("w1=id-w1", w1=lost)[0]

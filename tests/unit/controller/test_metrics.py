@@ -6,13 +6,15 @@ from typing import Any
 
 import yaml
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import Reason, SealClusterSpec
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Ended, Outcome, PhaseDurations
 from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts, Snapshot
+from sealcluster.core.host_view import HostView
+from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import BackupView, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.status.conditions import Assessment
 from sealcluster.status.report import make_report
@@ -27,12 +29,16 @@ def report(**more: Any) -> Report:
     hosts = {h.name: HostView(h.name, spec=h) for h in spec.hosts}
     first, second = list(hosts)[:2]
     hosts[first] = HostView(first, spec=spec.hosts[0], facts=facts(first, journal=journal("kubeadm-join")), soonest_expiry=5e9)
-    hosts[second] = HostView(second, spec=spec.hosts[1], error=Problem("HostUnreachable", "no answer", host=second))
+    hosts[second] = HostView(second, spec=spec.hosts[1], error=Problem(Reason.HOST_UNREACHABLE, "no answer", host=second))
     cluster = ClusterFacts(nodes={first: NodeFacts(first, "u", ready=True)})
     backups = BackupView("s3://backups/demo/c1", (Backup("5-7-v1.age", 5.0, 7, "v1", 1, 7e9), Backup("4-6-v1.age", 4.0, 6, "v1", 1, 6e9)))
     view = ClusterView("demo", "ns", 1, spec, StateRecord("c1"), hosts, cluster=cluster, backups=backups)
     plans = {"join-workers": PhasePlan(actions=(action("join-workers", "join", second), action("join-workers", "label", second)))}
-    problems = (Problem("HostUnreachable", "no answer"), Problem("HostUnreachable", "no answer either"), Problem("Bogus", "b"))
+    problems = (
+        Problem(Reason.HOST_UNREACHABLE, "no answer"),
+        Problem(Reason.HOST_UNREACHABLE, "no answer either"),
+        Problem(Reason.INTERNAL_ERROR, "b"),
+    )
     return Report(view, BY_NAME, plans, {"k": action("join-workers", "join", second)}, {}, None, Assessment(applied=False), problems)
 
 

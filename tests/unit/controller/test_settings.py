@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from sealcluster.controller.settings import Settings
+from labkit.operator_process import settings_from
 from sealcluster.core.errors import TerminalError
 from sealcluster.wiring import Adapters
 
 
 def test_nothing_set_is_a_pod_that_watches_everything() -> None:
-    settings = Settings.from_environment({"PATH": "/bin"})
+    settings = settings_from({"PATH": "/bin"})
     assert (settings.namespaces, settings.kubeconfig, settings.log_format) == ((), None, "json")
     assert settings.instance
 
@@ -25,7 +25,7 @@ def test_everything_set() -> None:
         "SEALCLUSTER_INSTANCE": "pod-a",
         "SEALCLUSTER_INSECURE_REGISTRIES": "10.0.0.1:5000",
     }
-    settings = Settings.from_environment(environment)
+    settings = settings_from(environment)
     assert (settings.namespaces, settings.kubeconfig, settings.listen_port) == (("a", "b"), Path("/k"), 0)
     assert (settings.log_level, settings.exit_seconds, settings.instance) == ("DEBUG", 2.5, "pod-a")
     assert settings.insecure_registries == ("10.0.0.1:5000",)
@@ -47,7 +47,7 @@ def test_everything_set() -> None:
 )
 def test_a_wrong_setting_is_named(variable: str, value: str) -> None:
     with pytest.raises(TerminalError, match=variable):
-        Settings.from_environment({variable: value})
+        settings_from({variable: value})
 
 
 def test_variables_that_kubernetes_makes_for_services_are_no_settings() -> None:
@@ -58,20 +58,20 @@ def test_variables_that_kubernetes_makes_for_services_are_no_settings() -> None:
         "SEALCLUSTER_PORT": "tcp://10.0.0.1:80",
         "SEALCLUSTER_METRICS_PORT_80_TCP_ADDR": "10.0.0.1",
     }
-    assert Settings.from_environment(made) == Settings()
+    assert settings_from(made) == settings_from({})
 
 
 @pytest.mark.parametrize(("text", "size"), [("1000", 1000), ("2k", 2000), ("40Gi", 40 << 30), ("1T", 10**12)])
 def test_a_size(text: str, size: int) -> None:
-    assert Settings.from_environment({"SEALCLUSTER_STORE_LIMIT": text}).store_limit == size
+    assert settings_from({"SEALCLUSTER_STORE_LIMIT": text}).store_limit == size
 
 
 def test_the_password_of_a_proxy_is_never_shown() -> None:
-    settings = Settings.from_environment({"SEALCLUSTER_PROXY": "http://me:hunter2@proxy.example:3128"})
+    settings = settings_from({"SEALCLUSTER_PROXY": "http://me:hunter2@proxy.example:3128"})
     assert settings.proxy.endswith("3128")
     assert "hunter2" not in repr(settings)
     with pytest.raises(TerminalError) as caught:
-        Settings.from_environment({"SEALCLUSTER_PROXY": "me:hunter2@proxy"})
+        settings_from({"SEALCLUSTER_PROXY": "me:hunter2@proxy"})
     assert "hunter2" not in str(caught.value)
 
 

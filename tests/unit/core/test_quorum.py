@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sealcluster.core.facts import EtcdMember
+from sealcluster.core.facts import ObservedMember
 from sealcluster.core.quorum import EtcdState, etcd_state, reason_not_to_add, reason_not_to_remove
 
 from .views import running_view
@@ -12,8 +12,10 @@ from .views import running_view
 
 def state(voters, unhealthy=(), learners=()):
     names = [f"m{n}" for n in range(1, voters + 1)]
-    members = tuple(EtcdMember(str(n), name, False) for n, name in enumerate(names))
-    return EtcdState(members, tuple(EtcdMember("9", name, True) for name in learners), frozenset(n for n in names if n not in unhealthy))
+    members = tuple(ObservedMember(str(n), name, False) for n, name in enumerate(names))
+    return EtcdState(
+        members, tuple(ObservedMember("9", name, True) for name in learners), frozenset(n for n in names if n not in unhealthy)
+    )
 
 
 @pytest.mark.parametrize(

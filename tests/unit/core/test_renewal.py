@@ -1,4 +1,4 @@
-"""A certificate is due after two thirds of its own life, by a clock that the control-plane hosts agree with."""
+"""A certificate is due after two thirds of its own validity, by a clock that the control-plane hosts agree with."""
 
 from dataclasses import replace
 
@@ -11,10 +11,10 @@ YEAR = 365 * 86400.0
 CA_ENDS = 100 * YEAR
 
 
-@pytest.mark.parametrize("life", [600.0, YEAR, 10 * YEAR])
-def test_two_thirds_of_its_own_life(life):
+@pytest.mark.parametrize("validity", [600.0, YEAR, 10 * YEAR])
+def test_two_thirds_of_its_own_validity(validity):
     begins = 5 * YEAR
-    assert renewal_time(begins, begins + life, CA_ENDS) == pytest.approx(begins + life * 2 / 3)
+    assert renewal_time(begins, begins + validity, CA_ENDS) == pytest.approx(begins + validity * 2 / 3)
 
 
 def test_a_certificate_that_ends_with_its_authority_is_never_due():

@@ -3,10 +3,11 @@
 from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
-from sealcluster.core.facts import ClusterFacts, EtcdFacts, EtcdMember, HostFacts, JournalEntry, NodeFacts, Owner
+from sealcluster.core.facts import ClusterFacts, EtcdFacts, HostFacts, JournalEntry, NodeFacts, ObservedMember, Owner
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases import PHASES, TEARDOWN
 
 CLUSTER_ID = "c0ffee"
@@ -78,7 +79,7 @@ def running_view(control_plane=3, workers=0, unhealthy=(), unreachable=(), learn
     """
     cluster_spec = spec(control_plane, workers)
     names = [str(h.name) for h in cluster_spec.hosts if "control-plane" in [str(r) for r in h.roles]]
-    members = tuple(EtcdMember(f"{n:x}", name, learner=name in learners) for n, name in enumerate(names, 1))
+    members = tuple(ObservedMember(f"{n:x}", name, learner=name in learners) for n, name in enumerate(names, 1))
     hosts = {}
     for entry in cluster_spec.hosts:
         name = str(entry.name)

@@ -1,9 +1,9 @@
 """The page about the operator lists every setting with its default."""
 
-import dataclasses
 import re
 
 from labkit.manifests import ROOT
+from labkit.operator_process import settings_from
 from sealcluster.controller.settings import PREFIX, Settings
 from sealcluster.images.mirror import Mirror
 
@@ -12,19 +12,19 @@ ROWS = {m[1]: m[2].strip() for m in re.finditer(r"^\| `(SEALCLUSTER_\w+)` \| ([^
 
 
 def test_every_setting_is_listed() -> None:
-    assert set(ROWS) == {PREFIX + field.name.upper() for field in dataclasses.fields(Settings)}
+    assert set(ROWS) == {PREFIX + name.upper() for name in Settings.model_fields}
 
 
 def test_defaults_are_those_of_the_code() -> None:
     written = {name: value.strip("`") for name, value in ROWS.items() if value.startswith("`")}
     assert len(written) >= 8
-    read = Settings.from_environment(written)
-    assert dataclasses.replace(read, instance="") == dataclasses.replace(Settings(), instance="")
+    read = settings_from(written)
+    assert read == settings_from({})
 
 
 def test_what_has_no_default_is_empty() -> None:
     assert {name for name, value in ROWS.items() if value == "none"} == {
-        PREFIX + field.name.upper() for field in dataclasses.fields(Settings) if getattr(Settings(), field.name) in ((), "", None, Mirror())
+        PREFIX + name.upper() for name in Settings.model_fields if getattr(settings_from({}), name) in ((), "", None, Mirror())
     } - {"SEALCLUSTER_NAMESPACES", "SEALCLUSTER_KUBECONFIG"}
 
 

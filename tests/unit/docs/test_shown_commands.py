@@ -38,7 +38,7 @@ def test_it_is_understood(shown: Shown, tmp_path: Path, monkeypatch: pytest.Monk
     understand(shown.words, whole=shown.whole)
 
 
-def test_there_is_something_to_judge() -> None:
+def test_there_is_something_to_check() -> None:
     assert len(COMMANDS) >= 20
     assert {shown.words[0] for shown in COMMANDS} >= {"run", "apply", "plan", "preflight", "status", "delete", "kubeconfig", "convert"}
 

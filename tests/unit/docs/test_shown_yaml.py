@@ -55,7 +55,7 @@ def test_it_is_what_it_says(where: str, document: Any) -> None:
             assert document["metadata"]["name"]
 
 
-def test_there_is_something_to_judge() -> None:
+def test_there_is_something_to_check() -> None:
     kinds = [kind_of(document) for _, document in SHOWN]
     assert kinds.count("SealCluster") >= 6
     assert {"Application", "ApplicationSet", "Kustomization", "Cluster"} <= set(kinds)

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.plan import Action, ActionType, Stops
-from sealcluster.engine.backoff import LONGEST, PATIENCE, SLOW, SLOW_AUTHENTICATION, delay, failure
+from sealcluster.engine.backoff import LONGEST_DELAY, PATIENCE, SLOW, SLOW_AUTHENTICATION, delay, failure
 
 ACTION = Action("join-workers", ActionType("join", "join", Stops.NOTHING), "w1")
 
@@ -14,8 +14,8 @@ ACTION = Action("join-workers", ActionType("join", "join", Stops.NOTHING), "w1")
 @given(st.integers(1, PATIENCE - 1), st.floats(0, 1))
 def test_delays_of_the_first_attempts_grow_up_to_a_limit(count, jitter):
     seconds = delay("ScriptFailed", count, terminal=False, jitter=jitter)
-    assert 1 <= seconds <= LONGEST * 1.25
-    assert seconds < delay("ScriptFailed", count + 1, terminal=False, jitter=jitter) or seconds >= LONGEST * 0.75
+    assert 1 <= seconds <= LONGEST_DELAY * 1.25
+    assert seconds < delay("ScriptFailed", count + 1, terminal=False, jitter=jitter) or seconds >= LONGEST_DELAY * 0.75
 
 
 @pytest.mark.parametrize(

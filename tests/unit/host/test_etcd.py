@@ -2,7 +2,7 @@
 
 import json
 
-from sealcluster.core.facts import EtcdMember
+from sealcluster.core.facts import ObservedMember
 from sealcluster.host.etcd import parse_etcd
 
 HEADER = {"cluster_id": 14841639068965178418, "member_id": 10276657743932975437, "raft_term": 2}
@@ -21,7 +21,7 @@ MEMBERS = json.dumps(
 def test_a_member_that_returns_the_member_list_is_healthy():
     facts = parse_etcd(STATUS, MEMBERS)
     assert (facts.cluster_id, facts.member_id, facts.healthy) == ("cdf818194e3a8c32", "8e9e05c52164694d", True)
-    assert facts.members[1] == EtcdMember("ff", "", True, ("https://10.0.0.2:2380",))
+    assert facts.members[1] == ObservedMember("ff", "", True, ("https://10.0.0.2:2380",))
 
 
 def test_ids_of_64_bits_are_exact():

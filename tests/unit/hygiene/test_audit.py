@@ -12,6 +12,8 @@ import audit
 import audit_database
 import pytest
 
+pytestmark = pytest.mark.thorough
+
 TODAY = date(2026, 6, 1)
 ADVISORY = {
     "id": "GHSA-aaaa-bbbb-cccc",
@@ -104,7 +106,7 @@ def test_an_explanation_expires(source, pinned, tmp_path, capsys):
     assert audit.main([*source, str(pinned)], exceptions=exceptions(tmp_path, "2026-05-31"), today=TODAY) == 1
     said = capsys.readouterr().out
     assert "vulnerable: leaky 1.4" in said
-    assert "expired on 2026-05-31, judge it again: CVE-2026-0001 of leaky: the leak is never opened by us" in said
+    assert "expired on 2026-05-31, assess it again: CVE-2026-0001 of leaky: the leak is never opened by us" in said
     assert "0 explained" in said
 
 

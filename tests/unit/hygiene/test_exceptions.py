@@ -6,7 +6,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from audit import Exemption, exemptions, judge
+from audit import Exemption, classify, exemptions
 
 from labkit.manifests import ROOT
 
@@ -72,15 +72,15 @@ REPORT = {
 
 
 def test_the_audit_tells_what_is_new_what_was_not_asked_and_what_is_no_longer_needed():
-    bad, skipped, unused = judge(REPORT, {"CVE-9": Exemption("CVE-9", "a", "never called by us here", date(2099, 1, 1))})
+    bad, skipped, unused = classify(REPORT, {"CVE-9": Exemption("CVE-9", "a", "never called by us here", date(2099, 1, 1))})
     assert bad == ["a 1: PYSEC-1, fixed in 2"]
     assert skipped == ["c: not found"]
     assert unused == ["CVE-9"]
 
 
 def test_an_exemption_is_for_one_package():
-    assert judge(REPORT, {"CVE-1": Exemption("CVE-1", "a", "never called by us here", date(2099, 1, 1))})[0] == []
-    assert judge(REPORT, {"CVE-1": Exemption("CVE-1", "b", "never called by us here", date(2099, 1, 1))})[0] != []
+    assert classify(REPORT, {"CVE-1": Exemption("CVE-1", "a", "never called by us here", date(2099, 1, 1))})[0] == []
+    assert classify(REPORT, {"CVE-1": Exemption("CVE-1", "b", "never called by us here", date(2099, 1, 1))})[0] != []
 
 
 def test_the_exemptions_that_we_have_carry_reasons(tmp_path: Path):

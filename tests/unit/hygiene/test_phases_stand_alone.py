@@ -3,15 +3,17 @@
 import ast
 from pathlib import Path
 
+import pytest
+
 from sealcluster import phases
-from sealcluster.core import updates, view
+from sealcluster.core import journal_steps
 from sealcluster.core.plan import ActionType
 from sealcluster.phases import PHASES, TEARDOWN
 
 PACKAGE = Path(phases.__file__).parents[1]
 FILES = sorted(path for folder in ("phases", "rules") for path in (PACKAGE / folder).rglob("*.py"))
-HOST_STATE = {view.CLAIMED, view.INITIALIZED, view.JOINED, view.RESET_JOB, updates.ROOTFS, updates.INIT_SCRIPT, updates.UPDATE}
-"""Steps that tell what a host is. `core.view` and `core.updates` name them once, for everybody."""
+HOST_STATE = {value for name, value in vars(journal_steps).items() if name.isupper()}
+"""Steps that tell what a host is. `core.journal_steps` names them once, for everybody."""
 
 
 def constants(path):
@@ -38,23 +40,23 @@ def vocabulary():
     return names | steps | titles
 
 
+@pytest.fixture(scope="module")
 def others():
-    for path in PACKAGE.rglob("*.py"):
-        if path not in FILES:
-            yield from (
-                (f"{path.relative_to(PACKAGE)}:{getattr(node, 'lineno', 0)}", node) for node in ast.walk(ast.parse(path.read_text()))
-            )
+    """The constants and comparisons in all other files, each with its place."""
+    trees = {path.relative_to(PACKAGE): ast.parse(path.read_text()) for path in set(PACKAGE.rglob("*.py")) - set(FILES)}
+    nodes = ((path, node) for path, tree in trees.items() for node in ast.walk(tree))
+    return [(f"{path}:{node.lineno}", node) for path, node in nodes if isinstance(node, ast.Constant | ast.Compare)]
 
 
-def test_no_other_code_names_a_phase_a_journal_step_or_an_action():
+def test_no_other_code_names_a_phase_a_journal_step_or_an_action(others):
     """Single words such as registry mean many things; the next test finds them where they mean a phase or a step."""
     words = {word for word in vocabulary() - HOST_STATE if "-" in word or " " in word}
-    assert [f"{place}: {node.value!r}" for place, node in others() if isinstance(node, ast.Constant) and node.value in words] == []
+    assert [f"{place}: {node.value!r}" for place, node in others if isinstance(node, ast.Constant) and node.value in words] == []
 
 
-def test_no_other_code_compares_a_phase_or_a_step_with_a_text():
+def test_no_other_code_compares_a_phase_or_a_step_with_a_text(others):
     found = []
-    for place, node in others():
+    for place, node in others:
         sides = [node.left, *node.comparators] if isinstance(node, ast.Compare) else []
         asked = any(isinstance(side, ast.Attribute) and side.attr in {"phase", "step", "title", "key"} for side in sides)
         if asked and any(isinstance(side, ast.Constant) and isinstance(side.value, str) and side.value for side in sides):

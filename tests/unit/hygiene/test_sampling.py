@@ -22,8 +22,7 @@ class Item:
         return TESTS / self.nodeid.partition("::")[0].removeprefix("tests/")
 
     def get_closest_marker(self, name):
-        assert name == "thorough"
-        return name if self.marked else None
+        return {"thorough": self.marked, "scenarios": "/cli/" in self.nodeid}[name] or None
 
 
 class Config:
@@ -49,6 +48,8 @@ ITEMS = [
     Item("tests/unit/test_b.py::test_table[1]"),
     Item("tests/unit/test_b.py::test_table[2]"),
     Item("tests/unit/test_b.py::test_long", marked=True),
+    Item("tests/unit/cli/test_c.py::test_first"),
+    Item("tests/unit/cli/test_c.py::test_second"),
 ]
 
 
@@ -60,11 +61,11 @@ def chosen(wanted):
 
 
 def test_the_sample_has_the_first_scenario_of_each_file_and_every_unit_test():
-    assert chosen("sample") == ["table[2]", "table[1]", "table[2]"]
+    assert chosen("sample") == ["table[2]", "table[1]", "table[2]", "first"]
 
 
 def test_the_rest_is_what_the_sample_left_out():
-    assert chosen("rest") == ["table[1]", "table[3]", "one", "long", "long"]
+    assert chosen("rest") == ["table[1]", "table[3]", "one", "long", "long", "second"]
 
 
 def test_without_a_choice_all_run():
@@ -83,7 +84,8 @@ def make_test(directory, failing):
 
 def test_make_test_begins_with_the_sample():
     text = (TESTS.parent / "Makefile").read_text()
-    assert "--run sample tests/unit tests/sim" in text.partition("\ncheck: ")[2].partition("\n\n")[0]
+    assert "--run sample tests/unit tests/sim" in text.partition("\ncheck-sample: ")[2].partition("\n\n")[0]
+    assert "check-code check-sample" in text.partition("\ncheck: ")[2].partition("\n\n")[0]
     assert "\ntest: check " in text
 
 
@@ -91,9 +93,11 @@ def test_make_test_runs_all_the_others(tmp_path):
     result = make_test(tmp_path, "nothing")
     ran = sorted(line.removeprefix("ran pytest -q ") for line in result.stdout.splitlines() if line.startswith("ran "))
     rest = "-n 2 --dist worksteal --run rest"
-    assert (result.returncode, ran) == (0, ["-m core tests/e2e", f"{rest} tests/sim", f"{rest} tests/unit", "tests/integration"])
+    integration = "-n 2 --dist loadfile --ignore tests/integration/lab tests/integration"
+    assert result.returncode == 0
+    assert ran == ["-m core tests/e2e", integration, f"{rest} tests/sim", f"{rest} tests/unit", "tests/integration/lab"]
 
 
-@pytest.mark.parametrize("failing", ["tests/unit", "tests/sim", "tests/integration", "tests/e2e"])
+@pytest.mark.parametrize("failing", ["tests/unit", "tests/sim", "tests/integration", "tests/integration/lab", "tests/e2e"])
 def test_make_test_fails_with_any_of_its_parts(tmp_path, failing):
     assert make_test(tmp_path, failing).returncode != 0

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
-from sealcluster.core.ports import PKI, Endpoint
+from sealcluster.core.ports import PKI, ApiServer
 from sealcluster.kube.serving_requests import SIGNER, undecided
 from unit.kube.manual_clock import ManualClock
 from unit.kube.scripted_api import ScriptedAPI
@@ -73,7 +73,7 @@ def test_other_requests_are_left_alone(other):
 
 async def test_decisions(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch) -> None:
     workloads = pools(api, ManualClock(), monkeypatch)
-    workload = workloads.open("t/demo", [Endpoint("m1", "127.0.0.1", 6443)], "d", PKI(("a", "b"), ("a", "b"), ("a", "b"), ("a", "b"), "x"))
+    workload = workloads.open("t/demo", [ApiServer("m1", "127.0.0.1", 6443)], "d", PKI(("a", "b"), ("a", "b"), ("a", "b"), ("a", "b"), "x"))
     api.will((200, {"items": [request(), request(username="x")]}), (200, {}), (409, {"reason": "Conflict", "message": "was modified"}))
     (found,) = await workload.serving_requests()
     assert api.asked[-1].query["fieldSelector"] == f"spec.signerName={SIGNER}"

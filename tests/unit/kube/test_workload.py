@@ -5,7 +5,7 @@ import asyncio
 import pytest
 import yaml
 
-from sealcluster.core.ports import PKI, Endpoint
+from sealcluster.core.ports import PKI, ApiServer
 from sealcluster.kube import workload as kube_workload
 from sealcluster.kube import workload as kube_workloads
 from sealcluster.kube.client import KubeClient
@@ -35,7 +35,7 @@ def pools(api: ScriptedAPI, clock: ManualClock, monkeypatch: pytest.MonkeyPatch)
 async def test_a_replaced_pool_still_serves_running_operations(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = ManualClock()
     workloads = pools(api, clock, monkeypatch)
-    workload = workloads.open("t/demo", [Endpoint("m1", "127.0.0.1", 6443)], "d", AUTHORITIES)
+    workload = workloads.open("t/demo", [ApiServer("m1", "127.0.0.1", 6443)], "d", AUTHORITIES)
     old, _ = await workload._session()
     api.will((200, {"items": [{}], "metadata": {"continue": "x"}}), (200, {"items": [{}]}))
     found = 0
@@ -53,7 +53,7 @@ async def test_a_replaced_pool_is_closed_later(api: ScriptedAPI, monkeypatch: py
     clock = ManualClock()
     monkeypatch.setattr(kube_workloads, "LAST_REQUESTS_SECONDS", 0.0)
     workloads = pools(api, clock, monkeypatch)
-    workload = workloads.open("t/demo", [Endpoint("m1", "127.0.0.1", 6443)], "d", AUTHORITIES)
+    workload = workloads.open("t/demo", [ApiServer("m1", "127.0.0.1", 6443)], "d", AUTHORITIES)
     old, _ = await workload._session()
     clock.time += LIFETIME_SECONDS + 1
     new, _ = await workload._session()
@@ -67,7 +67,7 @@ async def test_a_replaced_pool_is_closed_later(api: ScriptedAPI, monkeypatch: py
 async def test_a_pool_is_replaced_after_the_clock_was_set_back(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = ManualClock()
     workloads = pools(api, clock, monkeypatch)
-    workload = workloads.open("t/demo", [Endpoint("m1", "127.0.0.1", 6443)], "d", AUTHORITIES)
+    workload = workloads.open("t/demo", [ApiServer("m1", "127.0.0.1", 6443)], "d", AUTHORITIES)
     old, _ = await workload._session()
     clock.time -= 6 * 3600
     new, _ = await workload._session()
@@ -82,19 +82,19 @@ async def test_a_closed_pool_counts_as_an_unreachable_cluster(api: ScriptedAPI) 
     async def session() -> tuple[Transport, _Pool]:
         return api.transport, _Pool()
 
-    assert not (await KubeWorkload(session, [Endpoint("m1", "127.0.0.1", 6443)], ManualClock()).facts()).reachable
+    assert not (await KubeWorkload(session, [ApiServer("m1", "127.0.0.1", 6443)], ManualClock()).facts()).reachable
 
 
 async def test_only_the_first_request_waits_for_a_host_that_was_powered_off(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch) -> None:
     workloads = pools(api, ManualClock(), monkeypatch)
     asked: list[str] = []
 
-    def url(endpoint: Endpoint) -> str:
+    def url(endpoint: ApiServer) -> str:
         asked.append(endpoint.host)
         return "https://127.0.0.1:1" if endpoint.host == "m1" else api.transport.server
 
     monkeypatch.setattr(kube_workload, "_url", url)
-    endpoints = [Endpoint("m1", "10.0.0.11", 6443), Endpoint("m2", "10.0.0.12", 6443)]
+    endpoints = [ApiServer("m1", "10.0.0.11", 6443), ApiServer("m2", "10.0.0.12", 6443)]
     for _ in range(3):  # the engine opens a handle for each use
         api.will((200, {"items": []}))
         await workloads.open("t/demo", endpoints, "d", AUTHORITIES).serving_requests()
@@ -112,5 +112,5 @@ async def test_the_version_in_kubeadms_configuration(api: ScriptedAPI, monkeypat
     workloads = pools(api, ManualClock(), monkeypatch)
     monkeypatch.setattr(kube_workload, "_url", lambda _endpoint: api.transport.server)
     api.will((200, {"data": data}))
-    assert await workloads.open("t/demo", [Endpoint("m1", "10.0.0.11", 6443)], "d", AUTHORITIES).kubeadm_version() == version
+    assert await workloads.open("t/demo", [ApiServer("m1", "10.0.0.11", 6443)], "d", AUTHORITIES).kubeadm_version() == version
     await workloads.close()

@@ -15,7 +15,7 @@ from sealab.paths import SOURCE
 from sealab.versions import KUBERNETES, PREVIOUS
 
 IMAGES = SOURCE / "images"
-SCRIPTS = sorted([*IMAGES.glob("*/scripts/*.sh"), SOURCE / "floor" / "floor.sh"])
+SCRIPTS = sorted([*IMAGES.glob("*/scripts/*.sh"), SOURCE / "baseline" / "baseline.sh"])
 
 
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: str(path.relative_to(SOURCE)))

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.images import NETWORK, ImageInfo
-from sealcluster.phases.application_images import KUBE_PROXY, ApplicationImages
+from sealcluster.phases.application_images import KUBE_PROXY_START, ApplicationImages
 from unit.core.views import host, running_view
 
 REGISTRY = "the registry to hold the images"
@@ -24,7 +24,7 @@ def waits_for(*, network, kube_proxy=False, joined=()):
 @pytest.mark.parametrize(
     ("state", "expected"),
     [
-        ({}, (KUBE_PROXY, ("m1",))),
+        ({}, (KUBE_PROXY_START, ("m1",))),
         ({"kube_proxy": True}, (REGISTRY, ())),
         ({"joined": ("w1",)}, (REGISTRY, ())),
     ],

@@ -9,7 +9,7 @@ from sealcluster.core.plan import Failure, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.phases import certificates
 from sealcluster.phases.certificates import API_SERVER_JOB, API_SERVER_LIFE, RENEW, RESTART, RESTART_API, Certificates
-from sealcluster.rules.certificates import CONTROLLERS_JOB, RESTART_JOB
+from sealcluster.rules.certificates import CONTROLLERS_JOB, RESTART_CONTROLLERS_JOB
 from unit.core.views import journal, running_view
 
 PHASE = Certificates()
@@ -50,7 +50,7 @@ def test_a_renewal_ends_with_the_restart_before_the_next_begins():
     steps = {CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "done")}
     view = cluster("m2", steps=steps)
     assert planned(view) == {"m1": (RESTART, ""), "m2": (RENEW, "the certificates of m1")}
-    restarted = {**steps, RESTART_JOB: JournalEntry(RESTART_JOB, "new", 1, "done")}
+    restarted = {**steps, RESTART_CONTROLLERS_JOB: JournalEntry(RESTART_CONTROLLERS_JOB, "new", 1, "done")}
     assert planned(cluster("m2", steps=restarted)) == {"m2": (RENEW, "")}
 
 
@@ -125,6 +125,6 @@ def test_a_wrong_clock_renews_nothing_and_signs_no_new_names():
     assert "the operator's clock" in planned(with_clock(cluster(lacking=("m1",)), 60.0))["m1"][1]
 
 
-def test_a_short_life_is_no_reason_to_warn():
+def test_a_short_validity_is_no_reason_to_warn():
     view = cluster()
     assert PHASE.conditions(view, PHASE.plan(view))["CertificatesValid"].message == ""

@@ -9,7 +9,7 @@ from sealcluster.api import SealClusterSpec, made_from, validate, validate_chang
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.options import ClusterOptions
-from sealcluster.core.facts import EtcdFacts, EtcdMember, HostFacts, Owner
+from sealcluster.core.facts import EtcdFacts, HostFacts, ObservedMember, Owner
 from sealcluster.core.key_files import OWN_FILES
 from sealcluster.core.look import COMPONENTS, ForeignNode, Look, Runtime
 from sealcluster.host.look import parse_look
@@ -43,7 +43,7 @@ def cluster(stored=None, facts=None, node=NODE, api_server=None, **more):
         systemd=252,
         manifests=frozenset(f"{name}.yaml" for name in pods),
         pod_images={f"{name}.yaml": f"registry.k8s.io/{name}:v1.30.3" for name in COMPONENTS},
-        etcd=EtcdFacts("1", "1", healthy=True, members=(EtcdMember("1", "m1", learner=False),)),
+        etcd=EtcdFacts("1", "1", healthy=True, members=(ObservedMember("1", "m1", learner=False),)),
     )
     look = Look(
         replace(usual, **facts or {}),

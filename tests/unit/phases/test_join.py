@@ -6,10 +6,10 @@ import pytest
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.facts import JobFacts, JournalEntry, Owner
-from sealcluster.core.view import HostView
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.phases.join_control_plane import JoinControlPlane
 from sealcluster.phases.join_workers import JoinWorkers
-from sealcluster.rules.names import JOIN_JOB
 from unit.core.views import CLUSTER_ID, facts, journal, running_view
 
 INTERRUPTED = JournalEntry(JOIN_JOB, "d", 1, "started", None, 5.0)

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.facts import Disk, Owner
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.view import HostView
 from sealcluster.phases.preflight import Preflight
 from sealcluster.rules.preflight import CLUSTER, blockers, closed_ports, excluded, preflight
 from unit.core.views import CLUSTER_ID, facts, host, journal, running_view, spec, view

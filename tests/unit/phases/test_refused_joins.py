@@ -8,7 +8,7 @@ from sealcluster.phases.join_control_plane import JoinControlPlane
 from unit.core.views import journal, running_view
 
 
-def world(**more):
+def model(**more):
     """m1 is down. m4 is ours and has not joined."""
     seen = running_view(4, unreachable=("m1",), **more)
     etcd = {n: h.facts.etcd for n, h in seen.hosts.items() if h.facts}
@@ -26,7 +26,7 @@ def told(view):
 
 
 def test_it_names_both_hosts_and_the_commands():
-    (problem,) = told(world())
+    (problem,) = told(model())
     assert (problem.host, problem.reason, problem.terminal) == ("m4", "QuorumAtRisk", True)
     assert problem.message.startswith(
         "m4 cannot join the control plane while m1 is down: waiting for more healthy etcd members: 2 of 3 are healthy"
@@ -35,9 +35,9 @@ def test_it_names_both_hosts_and_the_commands():
 
 
 def test_a_join_of_another_host_is_no_reason_to_give_one_up():
-    assert told(world(learners=("m3",))) == ()
+    assert told(model(learners=("m3",))) == ()
 
 
 def test_the_command_has_no_text_of_an_annotation_that_names_no_lost_machine():
-    seen = replace(world(), annotations={ACKNOWLEDGE_LOST_ANNOTATION: "m2=$(reboot), m3=id-m3"})
+    seen = replace(model(), annotations={ACKNOWLEDGE_LOST_ANNOTATION: "m2=$(reboot), m3=id-m3"})
     assert f"{ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1,m3=id-m3 -n" in told(seen)[0].remedy

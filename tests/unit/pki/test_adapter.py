@@ -63,7 +63,7 @@ async def test_only_a_new_host_gets_a_kubelet_conf_and_only_the_first_one_super_
     assert list(await certs.sign(pki, joining, POLICY, requests, NOW)) == ["admin.conf", "kubelet.conf"]
 
 
-async def test_certificates_are_to_be_renewed_after_two_thirds_of_their_life(certs, pki):
+async def test_certificates_are_to_be_renewed_after_two_thirds_of_their_validity(certs, pki):
     signed = await certs.sign(pki, SECOND, POLICY, {name: csr() for name in certs.missing(pki, SECOND, POLICY, {}, NOW)}, NOW)
     times = certs.renewals(pki, SECOND, POLICY, {**signed, "of-a-user": "", "admin.conf": "damaged"})
     assert sorted(times) == sorted(set(signed) - {"admin.conf"})

@@ -11,7 +11,7 @@ from kubernetes.aio.client.configuration import Configuration
 
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts
-from sealcluster.core.ports import Endpoint
+from sealcluster.core.ports import ApiServer
 from sealcluster.kube import client as kube_client
 from sealcluster.kube import transport as kube_transport
 from sealcluster.kube import workload as kube_workload
@@ -53,7 +53,7 @@ def facts(body):
         return Server(body), _Pool()
 
     async def look():
-        work = KubeWorkload(session, [Endpoint("m1", "10.0.0.1", 6443)], None)
+        work = KubeWorkload(session, [ApiServer("m1", "10.0.0.1", 6443)], None)
         found = await work.facts()
         try:
             await work.patch_node("m1", {"x": "y"}, [("k", "v", "NoSchedule")])

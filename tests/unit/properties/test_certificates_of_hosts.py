@@ -1,4 +1,4 @@
-"""Certificates and requests that a machine hands over, with any byte of theirs changed: judged, never believed, and never an accident."""
+"""Certificates and requests that a machine hands over, with any byte of theirs changed: checked, never believed, and never an accident."""
 
 import base64
 from datetime import UTC, datetime, timedelta

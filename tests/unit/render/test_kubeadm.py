@@ -165,10 +165,10 @@ def test_the_hosts_own_values_hold():
 
 
 def test_an_external_balancer_on_another_port():
-    inputs = cluster(34, endpoint_domain="lb.example.org", endpoint_port=443, bind_port=6443, vip=None)
+    inputs = cluster(34, endpoint_domain="lb.example.org", endpoint_port=443, vip=None)
     found = documents(inputs)
     assert found["ClusterConfiguration"]["controlPlaneEndpoint"] == "lb.example.org:443"
-    assert found["InitConfiguration"]["localAPIEndpoint"]["bindPort"] == 6443
+    assert found["InitConfiguration"]["localAPIEndpoint"]["bindPort"] == 443
     assert "excludeCIDRs" not in found["KubeProxyConfiguration"].get("ipvs", {})
 
 
@@ -234,13 +234,10 @@ def test_the_images_shim_is_a_flag_or_a_field(minor, kept):
     ) is not kept
 
 
-def test_a_detected_cgroup_driver_holds():
+def test_the_cgroup_driver_is_systemd_unless_a_document_names_another():
     assert documents(cluster(34))["KubeletConfiguration"]["cgroupDriver"] == "systemd"
-    assert documents(cluster(34, cgroup_driver="cgroupfs"))["KubeletConfiguration"]["cgroupDriver"] == "cgroupfs"
     user = KubeadmDocuments(kubelet={"cgroupDriver": "cgroupfs"})
     assert documents(cluster(34, user_documents=user))["KubeletConfiguration"]["cgroupDriver"] == "cgroupfs"
-    with pytest.raises(FieldError, match=r"spec\.kubeadm\.kubelet\.cgroupDriver"):
-        documents(cluster(34, user_documents=user, cgroup_driver="systemd"))
 
 
 @pytest.mark.parametrize(("minor", "gates"), [(29, {"NFTablesProxyMode": True}), (30, {"NFTablesProxyMode": True}), (31, None)])

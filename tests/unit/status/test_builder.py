@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from sealcluster.api import RETRY_ANNOTATION, SealClusterStatus
+from sealcluster.api.conditions import Reason
 from sealcluster.api.status import MAX_ARCH, MAX_CLUSTERFILE, MAX_RETRY, MAX_VERSION
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.plan import Failure, Problem
@@ -31,7 +32,7 @@ def test_texts_from_hosts_images_and_nodes_are_cut():
         "hosts": {**cluster.hosts, "w1": replace(worker, facts=replace(worker.facts, arch=LONG))},
         "cluster": replace(cluster.cluster, nodes={**cluster.cluster.nodes, "w1": NodeFacts("w1", "u", True, version=LONG)}),
         "state": replace(cluster.state, version=LONG),
-        "failures": {"w1": Failure(1, Problem("ScriptFailed", LONG, "w1", "bootstrap", LONG), 0.0, LONG, 10**17, LONG * 9)},
+        "failures": {"w1": Failure(1, Problem(Reason.SCRIPT_FAILED, LONG, "w1", "bootstrap", LONG), 0.0, LONG, 10**17, LONG * 9)},
     }
     result = status(replace(cluster, **long_texts))
     host_status = next(host for host in result.hosts if host.name == "w1")

@@ -20,8 +20,8 @@ def report(*problems):
 
 def test_a_condition_shows_the_first_problem_with_its_remedy_and_counts_the_others():
     result = report(
-        Problem("ClockSkew", "w1: clock is 60 s ahead", "w1", "preflight", "run chrony"),
-        Problem("DiskFull", "w2: 3 MiB free", "w2", "preflight", "free space"),
+        Problem(Reason.CLOCK_SKEW, "w1: clock is 60 s ahead", "w1", "preflight", "run chrony"),
+        Problem(Reason.DISK_FULL, "w2: 3 MiB free", "w2", "preflight", "free space"),
     )
     shown = result.assessment.details[ConditionType.PREFLIGHT_PASSED]
     assert (shown.reason, shown.message) == (Reason.CLOCK_SKEW, "w1: clock is 60 s ahead; run chrony (and 1 more)")
@@ -29,22 +29,22 @@ def test_a_condition_shows_the_first_problem_with_its_remedy_and_counts_the_othe
 
 def test_terminal_problems_come_before_transient_ones():
     result = report(
-        Problem("CheckScriptFailed", "running check on w1: exit code 1", "w1", "bootstrap", terminal=False),
-        Problem("ClockSkew", "w2: clock is 60 s ahead", "w2", "preflight", "run chrony"),
+        Problem(Reason.CHECK_SCRIPT_FAILED, "running check on w1: exit code 1", "w1", "bootstrap", terminal=False),
+        Problem(Reason.CLOCK_SKEW, "w2: clock is 60 s ahead", "w2", "preflight", "run chrony"),
     )
     assert result.assessment.details[ConditionType.PREFLIGHT_PASSED].reason == Reason.CLOCK_SKEW
 
 
 def test_a_problem_without_a_remedy_gets_the_one_of_its_reason():
-    (problem,) = report(Problem("SudoFailed", "becoming root on host w1: no", "w1", "connect")).problems
+    (problem,) = report(Problem(Reason.SUDO_FAILED, "becoming root on host w1: no", "w1", "connect")).problems
     assert problem.remedy == CATALOGUE[Reason.SUDO_FAILED].remedy
 
 
 def test_a_host_shows_its_first_problem_or_its_first_action():
     cluster = view(spec(1, 2))
     problems = (
-        Problem("ClockSkew", "the clock is wrong", "w1", "preflight", "run chrony"),
-        Problem("DiskFull", "the disk is full", "w1", "preflight", "free space"),
+        Problem(Reason.CLOCK_SKEW, "the clock is wrong", "w1", "preflight", "run chrony"),
+        Problem(Reason.DISK_FULL, "the disk is full", "w1", "preflight", "free space"),
     )
     running = {
         "w2": Action("join-workers", ActionType("join", "join", Stops.NOTHING), "w2"),
@@ -57,13 +57,13 @@ def test_a_host_shows_its_first_problem_or_its_first_action():
 
 
 def test_a_duplicate_problem_is_reported_once():
-    problem = Problem("ClockSkew", "w1: clock is 60 s ahead", "w1", "preflight", "run chrony")
+    problem = Problem(Reason.CLOCK_SKEW, "w1: clock is 60 s ahead", "w1", "preflight", "run chrony")
     assert len(report(problem, replace(problem)).problems) == 1
 
 
 def test_a_terminal_problem_of_the_cluster_sets_stalled():
     conditions = summarize(
-        report(Problem("DuplicateHostname", "hostname same is shared", "", "preflight", "rename", cluster=True)).assessment
+        report(Problem(Reason.DUPLICATE_HOSTNAME, "hostname same is shared", "", "preflight", "rename", cluster=True)).assessment
     )
     assert str(conditions[ConditionType.STALLED].status) == "True"
     assert str(conditions[ConditionType.RECONCILING].status) == "False"
@@ -86,7 +86,7 @@ def test_only_workers_count_for_workers_ready_and_every_node_for_ready():
 
 
 def test_a_failed_join_of_a_control_plane_host_says_nothing_about_workers():
-    problem = Problem("KubeadmJoinFailed", "running kubeadm-join on m2: exit code 1", "m2", "join-control-plane", terminal=False)
+    problem = Problem(Reason.KUBEADM_JOIN_FAILED, "running kubeadm-join on m2: exit code 1", "m2", "join-control-plane", terminal=False)
     found = make_report(running_view(3, 1), BY_NAME, {"join-control-plane": PhasePlan(problems=(problem,))}, {}, {}).assessment.details
     assert found[ConditionType.CONTROL_PLANE_HEALTHY].reason == Reason.KUBEADM_JOIN_FAILED
     assert str(found[ConditionType.WORKERS_READY].status) == "True"

@@ -16,7 +16,7 @@ from labkit.live_page import FAILING, StaticReader, cluster, served
 from labkit.manifests import ROOT
 from sealcluster.core.errors import TransientError
 from sealcluster.ui import server
-from sealcluster.ui.clusters import Snapshot
+from sealcluster.ui.clusters import VisibleClusters
 
 STREAM = {"Accept": "text/event-stream"}
 
@@ -135,7 +135,7 @@ async def test_connections_without_a_request_are_limited() -> None:
 
 
 async def test_a_snapshot_shares_what_viewers_with_equal_rights_see() -> None:
-    snapshot = Snapshot([cluster("a", namespace="x"), cluster("b", namespace="y", **FAILING)])
+    snapshot = VisibleClusters([cluster("a", namespace="x"), cluster("b", namespace="y", **FAILING)])
     assert snapshot.only(frozenset("x")) is snapshot.only(frozenset("x"))
     assert list(snapshot.only(frozenset("xz")).clusters) == [("x", "a")]
     assert snapshot.only(frozenset("xy")) is snapshot

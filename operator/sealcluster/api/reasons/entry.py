@@ -77,4 +77,7 @@ def for_host(condition: C, nature: Nature, cause: str, remedy: str) -> Entry:
     return Entry(condition, nature, Scope.HOST, cause, remedy)
 
 
-TRANSIENT, TERMINAL, AWAITED, DEGRADED = Nature.TRANSIENT, Nature.TERMINAL, Nature.AWAITED, Nature.DEGRADED
+TRANSIENT = Nature.TRANSIENT
+TERMINAL = Nature.TERMINAL
+AWAITED = Nature.AWAITED
+DEGRADED = Nature.DEGRADED

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import DeletionPolicy, SealCluster
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
@@ -45,7 +46,9 @@ def delete(
     policy = {None: applied.spec.deletion_policy, True: DeletionPolicy.RESET, False: DeletionPolicy.RETAIN}[reset]
     if policy is DeletionPolicy.RETAIN and applied.deleting:
         raise TerminalError(
-            f"deleting {records.name}: its hosts are already being cleaned", reason="InvalidSpec", remedy="finish the deletion with --reset"
+            f"deleting {records.name}: its hosts are already being cleaned",
+            reason=Reason.INVALID_SPEC,
+            remedy="finish the deletion with --reset",
         )
     if policy is DeletionPolicy.RESET and applied.spec.adopt and _converted(context, records):
         refusal = reset_refused()

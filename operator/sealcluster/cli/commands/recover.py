@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import parse
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
@@ -60,7 +61,7 @@ def recover(
     if rebuild and management.given:
         raise TerminalError(
             "building a control plane again: only the command line can do that",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="leave out the options of the management cluster; once the cluster runs, hand it over with `sealcluster pivot`",
         )
     identities = read_identities(identity)
@@ -80,7 +81,7 @@ def recover(
         if rebuild and not cluster.spec.images:
             raise TerminalError(
                 "building a control plane again: an adopted cluster has no images to build it from",
-                reason="InvalidSpec",
+                reason=Reason.INVALID_SPEC,
                 remedy="decrypt the backup with age, and restore its keys and its snapshot with kubeadm and etcdutl",
             )
         taken, hosts = timestamp(moment(manifest.time)), len(cluster.spec.hosts)

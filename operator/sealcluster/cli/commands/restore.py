@@ -94,5 +94,7 @@ def _effect(name: str, found: tuple[SnapshotStatus, ...], snapshot: str) -> str:
         if known.name == snapshot:
             return f"everything that was written to its API since {known.time} is lost, and the API does not answer for some minutes"
     raise TerminalError(
-        f"restoring {name}: there is no snapshot {snapshot}", reason="InvalidSpec", remedy=f"list them with `sealcluster snapshots {name}`"
+        f"restoring {name}: there is no snapshot {snapshot}",
+        reason=Reason.INVALID_SPEC,
+        remedy=f"list them with `sealcluster snapshots {name}`",
     )

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, SealCluster, SealClusterStatus
+from sealcluster.api.conditions import Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit, make_context, show
 from sealcluster.cli.errors import print_message
@@ -48,7 +49,7 @@ def snapshots(
     if signing_key:
         if take:
             raise TerminalError(
-                "reading --signing-key: it cannot be combined with --take", reason="InvalidSpec", remedy="run one after the other"
+                "reading --signing-key: it cannot be combined with --take", reason=Reason.INVALID_SPEC, remedy="run one after the other"
             )
         show([_signing_key(context, management, cluster)])
         return
@@ -85,7 +86,9 @@ def _signing_key(context: Context, management: ManagementOptions, cluster: str |
         key = public_key(pki) if pki is not None else None
     if not key:
         remedy = "set spec.etcd.backup, and wait until the cluster is created"
-        raise TerminalError(f"reading the key that verifies the backups of {where}: it has none yet", reason="InvalidSpec", remedy=remedy)
+        raise TerminalError(
+            f"reading the key that verifies the backups of {where}: it has none yet", reason=Reason.INVALID_SPEC, remedy=remedy
+        )
     return key
 
 

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import ConditionStatus, SealClusterStatus
+from sealcluster.api.conditions import Reason
 from sealcluster.cli import errors
 from sealcluster.cli.commands.list import AllNamespaces, list_clusters
 from sealcluster.cli.context import Context, emit, make_context, show
@@ -22,8 +23,10 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.engine import Report
 from sealcluster.status.builder import status_of
 
-OBJECT_INTERVAL, HOSTS_INTERVAL = 2.0, 5.0
-"""Seconds between two reads with --watch: of an object in a management cluster, of all hosts."""
+OBJECT_INTERVAL = 2.0
+"""Seconds between two reads of an object in a management cluster, with --watch."""
+HOSTS_INTERVAL = 5.0
+"""Seconds between two reads of all hosts, with --watch."""
 MAX_HOSTS = 30
 """Hosts that --watch shows."""
 
@@ -46,11 +49,11 @@ def status(
     """
     context = make_context(ctx, common)
     if watch and output.format is not Format.TEXT:
-        raise TerminalError("reading the arguments: --watch prints only text", reason="InvalidSpec", remedy="omit --output")
+        raise TerminalError("reading the arguments: --watch prints only text", reason=Reason.INVALID_SPEC, remedy="omit --output")
     if all_namespaces:
         if cluster is not None or watch or exit_code:
             raise TerminalError(
-                "reading the arguments: -A lists all clusters", reason="InvalidSpec", remedy="omit the name, --watch and --exit-code"
+                "reading the arguments: -A lists all clusters", reason=Reason.INVALID_SPEC, remedy="omit the name, --watch and --exit-code"
             )
         list_clusters(context, management, output.format, all_namespaces=True)
         return

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import TAKE_OVER_ANNOTATION, ConditionType, SealClusterStatus
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
@@ -59,7 +60,7 @@ def _confirmed(name: str, status: SealClusterStatus, *, yes: bool, deleting: boo
     if not status.take_over:
         raise TerminalError(
             f"taking over {name}: no host that answers has newer keys, newer records or another manager",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="run `sealcluster status` to see which hosts answer",
         )
     for condition in status.conditions:

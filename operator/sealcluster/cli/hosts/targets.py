@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from sealcluster.api import Host, Role, SealCluster
+from sealcluster.api.conditions import Reason
 from sealcluster.api.roles import ROLE_NAMES
 from sealcluster.cli.session import desired_of
 from sealcluster.core.errors import TerminalError
@@ -20,14 +21,16 @@ def select_hosts(cluster: SealCluster, *, hosts: str = "", roles: str = "") -> t
     if unknown:
         raise TerminalError(
             f"selecting hosts: {cluster.name} has no host {', '.join(unknown)}",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy=f"use one of {', '.join(h.name for h in cluster.spec.hosts[:20])}",
         )
     wanted_roles = {word.strip() for word in roles.split(",") if word.strip()}
     invalid = sorted(wanted_roles - set(ROLE_NAMES))
     if invalid:
         raise TerminalError(
-            f"selecting hosts: {', '.join(invalid)} is not a role", reason="InvalidSpec", remedy="use control-plane, worker or registry"
+            f"selecting hosts: {', '.join(invalid)} is not a role",
+            reason=Reason.INVALID_SPEC,
+            remedy="use control-plane, worker or registry",
         )
     found = tuple(
         host
@@ -35,7 +38,7 @@ def select_hosts(cluster: SealCluster, *, hosts: str = "", roles: str = "") -> t
         if (not names or {host.name, host.address} & names) and (not wanted_roles or set(map(Role, wanted_roles)) & set(host.roles))
     )
     if not found:
-        raise TerminalError("selecting hosts: no host matches", reason="InvalidSpec", remedy="check --roles and --hosts")
+        raise TerminalError("selecting hosts: no host matches", reason=Reason.INVALID_SPEC, remedy="check --roles and --hosts")
     return found
 
 

@@ -10,6 +10,7 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
+from sealcluster.api.conditions import Reason
 from sealcluster.api.network import by_family
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.config_files import add_config_files
@@ -91,7 +92,7 @@ def _free_image_name(ref: str, images: Sequence[Mapping[str, Any]], used: Contai
 def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Sequence[Mapping[str, Any]], ssh: Document) -> list[Document]:
     both = sorted({t.address for t in masters} & {t.address for t in nodes})
     if both:
-        raise TerminalError(f"reading --masters and --nodes: both contain {', '.join(both)}", reason="InvalidSpec")
+        raise TerminalError(f"reading --masters and --nodes: both contain {', '.join(both)}", reason=Reason.INVALID_SPEC)
     hosts = [dict(host) for host in before]
     for letter, listed, role, option in (("m", masters, Role.CONTROL_PLANE, "--masters"), ("w", nodes, Role.WORKER, "--nodes")):
         for target in listed:
@@ -103,7 +104,7 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
             elif role not in host["roles"]:
                 raise TerminalError(
                     f"reading {option}: {address} is already host {host['name']} with the role {', '.join(host['roles'])}",
-                    reason="InvalidSpec",
+                    reason=Reason.INVALID_SPEC,
                     remedy="to change a role, edit the output of `status -o yaml` and run `apply -f` on it",
                 )
             if target.port:
@@ -113,7 +114,7 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
     if not hosts:
         raise TerminalError(
             "reading --masters: a new cluster needs at least one control-plane host",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="pass its address, such as --masters 10.0.0.11",
         )
     return hosts

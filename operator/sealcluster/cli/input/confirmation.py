@@ -6,6 +6,7 @@ import sys
 
 import typer
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
 
@@ -15,8 +16,8 @@ def confirm(verb: str, name: str, effect: str, *, yes: bool) -> None:
         return
     if not sys.stdin.isatty():
         raise TerminalError(
-            f"confirming to {verb} {name}: there is no terminal to confirm on ({effect})", reason="InvalidSpec", remedy="pass --yes"
+            f"confirming to {verb} {name}: there is no terminal to confirm on ({effect})", reason=Reason.INVALID_SPEC, remedy="pass --yes"
         )
     question = f"{verb.capitalize()} {name}: {effect}. Type the cluster's name to confirm"
     if typer.prompt(question, err=True, default="", show_default=False) != name:
-        raise TerminalError(f"confirming to {verb} {name}: not confirmed", reason="InvalidSpec")
+        raise TerminalError(f"confirming to {verb} {name}: not confirmed", reason=Reason.INVALID_SPEC)

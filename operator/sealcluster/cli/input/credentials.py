@@ -21,6 +21,8 @@ DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
 """Key files in ~/.ssh that are used if the user gives no credentials; the first one that exists."""
 LOGIN_KEYS = ("ssh-privatekey", "password", AGENT)
 """Keys of a credentials Secret, of which at least one is needed."""
+OF_ONE_KEY = ("passphrase", "ssh-certificate")
+"""Keys of that Secret that belong to its private key alone."""
 
 
 def from_options(login: LoginOptions) -> dict[str, str]:
@@ -74,7 +76,7 @@ def merge(
     """
     fresh = {**manifest, **options}
     if any(fresh.get(key) for key in LOGIN_KEYS):
-        kept = {key: value for key, value in stored.items() if key not in (*LOGIN_KEYS, "passphrase", "ssh-certificate")}
+        kept = {key: value for key, value in stored.items() if key not in (*LOGIN_KEYS, *OF_ONE_KEY)}
         return {**kept, **fresh}, ""
     merged = {**stored, **fresh}
     if any(merged.get(key) for key in LOGIN_KEYS):

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import InvalidSealCluster, SealCluster, parse, validate
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
@@ -124,4 +125,4 @@ def _texts(document: Mapping[str, Any], name: str, source: str) -> dict[str, str
 
 
 def _invalid(message: str, remedy: str = "") -> TerminalError:
-    return TerminalError(message, reason="InvalidSpec", remedy=remedy)
+    return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster import api
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
 MAX_RANGE = 2000
@@ -39,7 +40,9 @@ def refuse_strays(images: Sequence[str], address_lists: Sequence[str]) -> None:
         else:
             continue
         shown = f"{text.partition('=')[0]}=…" if "=" in text else text  # a value may be secret
-        raise TerminalError(f"reading the arguments: {shown!r} stands where an image is expected", reason="InvalidSpec", remedy=remedy)
+        raise TerminalError(
+            f"reading the arguments: {shown!r} stands where an image is expected", reason=Reason.INVALID_SPEC, remedy=remedy
+        )
 
 
 def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tuple[str, int | None]]:
@@ -55,13 +58,13 @@ def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tupl
             why = "" if isinstance(error, ipaddress.AddressValueError) else f" ({error})"  # its text is for programmers
             raise TerminalError(
                 f"reading {option}: {item!r} is not an IPv4 address, range, network or host name{why}",
-                reason="InvalidSpec",
+                reason=Reason.INVALID_SPEC,
                 remedy="use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15, 10.0.0.8/29 or m1.example.com",
             ) from error
     addresses = [address for address, _ in found]
     duplicates = sorted({a for a in addresses if addresses.count(a) > 1}) if len(addresses) != len(set(addresses)) else []
     if duplicates:
-        raise TerminalError(f"reading {option}: {', '.join(duplicates)} is listed twice", reason="InvalidSpec")
+        raise TerminalError(f"reading {option}: {', '.join(duplicates)} is listed twice", reason=Reason.INVALID_SPEC)
     return found
 
 
@@ -86,7 +89,7 @@ def parse_bastion(text: str) -> dict[str, Any]:
     """Returns spec.ssh.bastion for ``[user@]host[:port]``."""
     match = _BASTION.fullmatch(text)
     if match is None:
-        raise TerminalError(f"reading --bastion: {text!r} does not have the form [user@]host[:port]", reason="InvalidSpec")
+        raise TerminalError(f"reading --bastion: {text!r} does not have the form [user@]host[:port]", reason=Reason.INVALID_SPEC)
     found: dict[str, Any] = {"address": match["host"]}
     if match["port"]:
         found["port"] = int(match["port"])
@@ -101,7 +104,7 @@ def parse_pairs(items: list[str] | None, option: str) -> dict[str, str]:
     for item in items or ():
         name, equals, value = item.partition("=")
         if not equals or not name:
-            raise TerminalError(f"reading {option}: {item!r} does not have the form NAME=VALUE", reason="InvalidSpec")
+            raise TerminalError(f"reading {option}: {item!r} does not have the form NAME=VALUE", reason=Reason.INVALID_SPEC)
         pairs[name] = value
     return pairs
 
@@ -112,5 +115,5 @@ def parse_duration(text: str, option: str) -> float:
         return api.duration(text).total_seconds()
     except ValueError as error:
         raise TerminalError(
-            f"reading {option}: {text!r} is not a duration", reason="InvalidSpec", remedy="use the form 90s, 30m or 1h30m"
+            f"reading {option}: {text!r} is not a duration", reason=Reason.INVALID_SPEC, remedy="use the form 90s, 30m or 1h30m"
         ) from error

@@ -9,8 +9,8 @@ import typer
 from sealcluster.api import Reason, SealCluster
 from sealcluster.cli.errors import print_message
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.host_view import HostView
 from sealcluster.core.state import StateRecord
-from sealcluster.core.view import HostView
 
 
 def confirm_removals(cluster: SealCluster, before: SealCluster | None, state: StateRecord | None, *, yes: bool) -> None:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from sealcluster.api import KeyRef, SealCluster, SecretRef
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import credentials
@@ -41,7 +42,7 @@ def make_request(context: Context, cluster: str | None, file: Path | None, login
     if cluster is not None:
         raise TerminalError(
             f"reading the arguments: cluster {cluster} and a manifest cannot be combined",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="pass only one of them",
         )
     manifests = read_manifests(file)
@@ -53,19 +54,22 @@ def with_credentials(records: Records, request: Request) -> Request:
     found = dict(request.referenced)
     name = credentials.secret_name(request.cluster)
     stored, given = records.secret(name), found.get(("Secret", name), {})
-    data, default_key = credentials.merge(credentials.from_options(request.login), stored, given, preferred=request.key)
+    options = credentials.from_options(request.login)
+    data, default_key = credentials.merge(options, stored, given, preferred=request.key)
     if default_key:
         print_message(f"using the SSH key {default_key}; to use another one, pass --key")
     if data.get(AGENT) and not stored.get(AGENT):
         print_message("using the keys of ssh-agent")
     for secret, path in request.own_keys.items():
-        found["Secret", secret] = credentials.with_key(data, path)
+        passwords = {key: value for key, value in data.items() if key not in credentials.OF_ONE_KEY}
+        own = {key: value for key, value in {**records.secret(secret), **options}.items() if key in credentials.OF_ONE_KEY}
+        found["Secret", secret] = credentials.with_key({**passwords, **own}, path)
     if not any(data.get(key) for key in credentials.LOGIN_KEYS) and not all(
         h.ssh and h.ssh.credentials_secret_ref for h in request.cluster.spec.hosts
     ):
         raise TerminalError(
             f"logging in to the hosts of {request.cluster.name}: there is neither a key nor a password",
-            reason="SecretMissing",
+            reason=Reason.SECRET_MISSING,
             remedy="pass --key FILE, --password-file FILE or --ask-password, or start ssh-agent",
         )
     if data and data != stored:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.input.parsers import parse_addresses, parse_bastion
 from sealcluster.cli.options import ClusterOptions, LoginOptions
@@ -43,7 +44,7 @@ def _resolved(options: ClusterOptions, name: str, port: int | None) -> Target:
         jump = _config(given["address"])
         if jump.jump:
             text = f"reading ~/.ssh/config: the jump host of {name} has a jump host itself, which a SealCluster cannot hold"
-            raise TerminalError(text, reason="InvalidSpec", remedy="use ProxyJump with one jump host")
+            raise TerminalError(text, reason=Reason.INVALID_SPEC, remedy="use ProxyJump with one jump host")
         configured = {field: value for field, value in (("user", jump.user), ("port", jump.port)) if value}
         bastion, bastion_key = {**configured, **given, "address": jump.address}, jump.key
     own_port = port or (0 if options.port else host.port)

@@ -133,13 +133,15 @@ def preflight(context: Context, management: ManagementOptions, cluster: str | No
         if found is None:
             raise TerminalError(
                 f"{source}: it does not exist",
-                reason="SecretMissing",
+                reason=Reason.SECRET_MISSING,
                 remedy=f"wait until the operator has checked the hosts; if it does not, see kubectl seal status {name} -n {namespace}",
             )
         try:
             return name, loads(found)
         except ValueError as error:
-            raise TerminalError(f"{source}: {error}", reason="InvalidSpec", remedy="delete it; the operator writes it again") from error
+            raise TerminalError(
+                f"{source}: {error}", reason=Reason.INVALID_SPEC, remedy="delete it; the operator writes it again"
+            ) from error
 
     return _ask(context, management, read)
 
@@ -154,7 +156,7 @@ def kubeconfig(context: Context, management: ManagementOptions, cluster: str | N
         if found is None:
             raise TerminalError(
                 f"reading Secret {namespace}/{name}-kubeconfig: it does not exist",
-                reason="SecretMissing",
+                reason=Reason.SECRET_MISSING,
                 remedy="wait until the control plane runs; the operator then creates it",
             )
         return found
@@ -251,7 +253,7 @@ async def _object(client: KubeClient, namespace: str, cluster: str | None) -> Bo
         if found is None:
             raise TerminalError(
                 f"reading SealCluster {namespace}/{cluster}: it does not exist",
-                reason="InvalidSpec",
+                reason=Reason.INVALID_SPEC,
                 remedy="check the name and the namespace",
             )
         return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", **found}
@@ -259,7 +261,7 @@ async def _object(client: KubeClient, namespace: str, cluster: str | None) -> Bo
     if len(names) != 1:
         remedy = f"name one of {', '.join(names)}" if names else "pass the namespace with -n"
         problem = "there are several" if names else "there are none"
-        raise TerminalError(f"choosing a SealCluster in namespace {namespace}: {problem}", reason="InvalidSpec", remedy=remedy)
+        raise TerminalError(f"choosing a SealCluster in namespace {namespace}: {problem}", reason=Reason.INVALID_SPEC, remedy=remedy)
     return await _object(client, namespace, names[0])
 
 

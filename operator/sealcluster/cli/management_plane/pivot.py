@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from sealcluster.api import SealCluster
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
@@ -33,19 +34,19 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     if state is None:
         raise TerminalError(
             f"handing over {records.name}: no host was changed yet, so there is nothing to hand over",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy=f"apply its manifest to the management cluster: {records.directory / 'cluster.yaml'}",
         )
     if state.rebuild:
         raise TerminalError(
             f"handing over {records.name}: its control plane is not built again yet",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy=f"finish that: sealcluster retry {records.name}",
         )
     if cluster.deleting:
         raise TerminalError(
             f"handing over {records.name}: it is being deleted",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy=f"finish the deletion: sealcluster delete {records.name} --reset",
         )
 
@@ -56,7 +57,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
             if before is not None and (before.server, before.namespace) != (destination.server, destination.namespace):
                 raise TerminalError(
                     f"handing over {cluster.name} to {destination}: it was handed over to {before}",
-                    reason="InvalidSpec",
+                    reason=Reason.INVALID_SPEC,
                     remedy="manage it there",
                 )
             transfer = Handover(client, namespace, cluster.name)
@@ -66,7 +67,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
             if superseded != state and pieces[-1].todo == KEEP:
                 raise TerminalError(
                     f"handing over {cluster.name}: {destination} exists, and the records there are not these",
-                    reason="InvalidSpec",
+                    reason=Reason.INVALID_SPEC,
                     remedy="manage the cluster there or, if the records here are the right ones, set spec.deletionPolicy: Retain there, "
                     "delete that SealCluster, and run this command again",
                 )
@@ -121,7 +122,7 @@ async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) ->
         if data is None:
             raise TerminalError(
                 f"handing over {cluster.name}: the spec refers to {kind} {name}, which is not in the local records",
-                reason="SecretMissing",
+                reason=Reason.SECRET_MISSING,
                 remedy="apply a manifest that contains it; for SSH credentials, run `sealcluster retry` with --key FILE",
             )
         texts[kind, new_names.get(name, name) if kind == "Secret" else name] = (
@@ -142,7 +143,7 @@ def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> 
         remedy = f"run `sealcluster retry {cluster.name} --key FILE` with a key that the hosts accept"
         if not (data.get("ssh-privatekey") or data.get("password")):
             text = f"handing over {cluster.name}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
-            raise TerminalError(text, reason="SecretMissing", remedy=remedy)
+            raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
         print_message(f"warning: the operator gets the key in Secret {name}, but none of ssh-agent; if the hosts need one, first {remedy}")
     return {key: value for key, value in data.items() if key != AGENT}
 

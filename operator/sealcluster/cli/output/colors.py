@@ -7,7 +7,11 @@ from collections.abc import Iterable
 
 from rich.text import Text
 
-GOOD, BAD, WARNING, ACTIVE, DIM = "green", "red", "yellow", "cyan", "dim"
+GOOD = "green"
+BAD = "red"
+WARNING = "yellow"
+ACTIVE = "cyan"
+DIM = "dim"
 
 STATES = {
     "Ready": GOOD,

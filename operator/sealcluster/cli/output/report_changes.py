@@ -10,8 +10,8 @@ from sealcluster.api.conditions import ConditionType
 from sealcluster.api.ssh import effective_ssh
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.input.pod_network import missing_network
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
-from sealcluster.core.view import HostView
 from sealcluster.engine import Report
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.host_removal import differences

@@ -18,8 +18,12 @@ from sealcluster.status.display import STOPPED, HostRow, Tone, condition_tone, e
 STEPS = 4
 """Steps that are shown for one host."""
 
-NOW, LATER, WRONG = "▸", "·", "!"
-"""Marks of a step: running or about to run; waiting for something; failed and to be retried."""
+NOW = "▸"
+"""Mark of a step that runs or is about to run."""
+LATER = "·"
+"""Mark of a step that waits for something."""
+WRONG = "!"
+"""Mark of a step that failed and will be retried."""
 
 
 def tree(status: SealClusterStatus, hosts: Sequence[Host], most: int = 0) -> list[str]:
@@ -37,12 +41,21 @@ def tree(status: SealClusterStatus, hosts: Sequence[Host], most: int = 0) -> lis
     if len(chosen) < len(status.hosts):
         ready = sum(row.state is HostState.READY for row in status.hosts)
         branches.append((f"… {len(status.hosts) - len(chosen)} more; {ready} of {len(status.hosts)} are Ready", []))
-    stalled = next((c for c in status.conditions if c.type == "Stalled" and c.status is ConditionStatus.TRUE), None)
-    at_fault = status.last_failure.phase if stalled and status.last_failure and status.last_failure.reason == stalled.reason else ""
-    own = _steps([s for s in steps if s.host is None], failed=at_fault)
+    own = _steps([s for s in steps if s.host is None], failed=_phase_at_fault(status))
     hidden = (status.plan.total if status.plan else 0) - len(steps)
     if own or hidden > 0:
         branches.append(("cluster", [*own, *([f"… and {hidden} more of the plan"] if hidden > 0 else [])]))
+    return _drawn(branches)
+
+
+def _phase_at_fault(status: SealClusterStatus) -> str:
+    """The phase whose failure stalls the cluster; empty if none does."""
+    stalled = next((c for c in status.conditions if c.type == "Stalled" and c.status is ConditionStatus.TRUE), None)
+    failure = status.last_failure
+    return failure.phase if stalled and failure and failure.reason == stalled.reason else ""
+
+
+def _drawn(branches: Sequence[tuple[str, Sequence[str]]]) -> list[str]:
     found: list[str] = []
     for number, (line, below) in enumerate(branches, 1):
         last = number == len(branches)

@@ -17,8 +17,10 @@ from pathlib import Path
 from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TransientError
 
-ATTEMPTS, PAUSE = 5, 0.02
-"""`holder` takes the lock for a moment to test it. A command therefore tries several times, with this pause in seconds."""
+ATTEMPTS = 5
+"""`holder` takes the lock for a moment to test it. A command therefore tries several times."""
+PAUSE = 0.02
+"""Seconds between these attempts."""
 
 
 @contextmanager

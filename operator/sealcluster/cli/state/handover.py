@@ -6,6 +6,7 @@ import json
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TerminalError
 
@@ -50,12 +51,12 @@ def refuse(directory: Path, doing: str) -> None:
     if destination.complete:
         raise TerminalError(
             f"{doing} {destination.name}: it was handed over to {destination}",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy=f"change it there: kubectl -n {destination.namespace} edit sealcluster {destination.name}",
         )
     raise TerminalError(
         f"{doing} {destination.name}: its handover to {destination} is not finished",
-        reason="InvalidSpec",
+        reason=Reason.INVALID_SPEC,
         remedy=f"finish it: sealcluster pivot {destination.name} -n {destination.namespace} "
         f"(if that SealCluster does not exist, you can delete {directory / FILE} instead)",
     )

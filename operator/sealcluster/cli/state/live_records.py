@@ -15,7 +15,7 @@ from sealcluster.cli.state.records import Records, cluster_names, to_manifest
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.evidence import Evidence
 from sealcluster.status.conditions import moment
-from sealcluster.ui.clusters import Snapshot
+from sealcluster.ui.clusters import VisibleClusters
 from sealcluster.ui.view import Cluster
 
 
@@ -24,11 +24,11 @@ class LiveRecords:
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        self._snapshot = Snapshot()
+        self._snapshot = VisibleClusters()
         self._specs: dict[str, tuple[str, Mapping[str, Any]]] = {}
         """By cluster: stamp of cluster.yaml, and its spec."""
 
-    async def clusters(self) -> Snapshot:
+    async def clusters(self) -> VisibleClusters:
         """All clusters of the command line."""
         names = cluster_names(self._root)
         self._snapshot = self._snapshot.updated([await asyncio.to_thread(self._read, name) for name in names])

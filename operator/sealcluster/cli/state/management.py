@@ -28,6 +28,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import ParamSpec, TypeVar
 
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.core import evidence
 from sealcluster.core.backup_content import ENCRYPTION, PAIRS, PKI_FILES, pki_files, pki_of
@@ -136,7 +137,7 @@ class LocalManagement:
         except OSError as error:
             raise TerminalError(
                 f"accessing {self.directory}: {error.strerror or error}",
-                reason="StorageRefused",
+                reason=Reason.STORAGE_REFUSED,
                 remedy="check the free space and the owner of the directory",
             ) from error
 
@@ -149,7 +150,7 @@ class LocalManagement:
         except (ValueError, TypeError) as error:
             raise TerminalError(
                 f"reading {self._path('state.json')}: {error}",
-                reason="StateUnreadable",
+                reason=Reason.STATE_UNREADABLE,
                 remedy="restore it from a backup; it cannot be rebuilt from the hosts",
             ) from error
 
@@ -174,7 +175,7 @@ class LocalManagement:
         if absent:
             raise TerminalError(
                 f"reading the certificate authorities: {', '.join(absent)} {'does' if len(absent) == 1 else 'do'} not exist",
-                reason="PKIMissing",
+                reason=Reason.PKI_MISSING,
                 remedy="restore the files from a backup, or from /etc/kubernetes/pki on a control-plane host",
             )
         text = {name: data.decode() for name, data in found.items() if data is not None}

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
 _NAME = re.compile(r"[A-Za-z0-9._-]{1,253}")
@@ -21,7 +22,7 @@ def checked_name(name: str) -> str:
     if not _NAME.fullmatch(name) or name.startswith("."):
         raise TerminalError(
             f"{name!r} is not a valid name",
-            reason="InvalidSpec",
+            reason=Reason.INVALID_SPEC,
             remedy="use only letters, digits, '-', '_' and '.', and no '.' at the start",
         )
     return name

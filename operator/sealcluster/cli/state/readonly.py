@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.core.builtin import Origin
 from sealcluster.core.errors import StateConflict, TerminalError, TransientError
@@ -131,11 +132,11 @@ class NoImages:
         origin: Origin | None = None,
     ) -> ImageInfo:
         """Refuses."""
-        raise TransientError(f"resolving {ref}: this command does not use images", reason="ImagePullFailed")
+        raise TransientError(f"resolving {ref}: this command does not use images", reason=Reason.IMAGE_PULL_FAILED)
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """Refuses."""
-        raise TransientError(f"resolving {ref}: this command does not use images", reason="ImagePullFailed")
+        raise TransientError(f"resolving {ref}: this command does not use images", reason=Reason.IMAGE_PULL_FAILED)
 
     async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:
         """Does nothing."""

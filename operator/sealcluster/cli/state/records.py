@@ -24,6 +24,7 @@ import yaml
 from pydantic import ValidationError
 
 from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, parse
+from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.cli.state.settings import Settings
@@ -53,7 +54,7 @@ class Records:
         except (yaml.YAMLError, InvalidSealCluster, TypeError) as error:
             raise TerminalError(
                 f"reading {path}: {error}",
-                reason="StateUnreadable",
+                reason=Reason.STATE_UNREADABLE,
                 remedy="apply the manifest of the cluster again: sealcluster apply -f FILE",
             ) from error
 
@@ -73,13 +74,13 @@ class Records:
             if self.name in names:  # as after `delete --retain`
                 raise TerminalError(
                     f"reading the manifest of cluster {self.name}: there is none, so the cluster is not managed",
-                    reason="InvalidSpec",
+                    reason=Reason.INVALID_SPEC,
                     remedy="to manage it again, apply its manifest: sealcluster apply -f FILE",
                 )
             known = f"use one of {', '.join(names)}, " if names else ""
             raise TerminalError(
                 f"looking for cluster {self.name}: there are no records in {self.root}",
-                reason="InvalidSpec",
+                reason=Reason.INVALID_SPEC,
                 remedy=f"{known}pass another directory with --state or, if an operator manages the cluster, its namespace with -n",
             )
         return found
@@ -169,11 +170,11 @@ def choose_cluster(root: Path, name: str | None) -> str:
         return names[0]
     if names:
         raise TerminalError(
-            f"choosing a cluster: there are several in {root}", reason="InvalidSpec", remedy=f"name one of {', '.join(names)}"
+            f"choosing a cluster: there are several in {root}", reason=Reason.INVALID_SPEC, remedy=f"name one of {', '.join(names)}"
         )
     raise TerminalError(
         f"choosing a cluster: there are none in {root}",
-        reason="InvalidSpec",
+        reason=Reason.INVALID_SPEC,
         remedy="create one with `sealcluster run` or, if an operator manages the cluster, pass its namespace with -n",
     )
 

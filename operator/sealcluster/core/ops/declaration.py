@@ -8,7 +8,8 @@
         def inputs(self) -> Inputs:
             return Inputs({"server": self.server})
 
-Nothing has a default. The script's header names its libraries and its inputs (see `host/scripts.py`).
+Nothing has a default. Journals on hosts record the name of the class, so it never changes.
+The script's header names its libraries and its inputs (see `host/scripts.py`).
 """
 
 from __future__ import annotations

@@ -131,11 +131,11 @@ class RefreshConfiguration(Op):
     ca: str
     """Certificate (PEM) that `kubeadm join` finds in the cluster."""
     config: bytes = field(default=b"", repr=False)
-    """As for `KubeadmInit`. Empty: only the version and the certificate are written."""
+    """kubeadm's configuration. Empty: only the version and the certificate are written."""
     addons: bool = False
     """Also apply kube-proxy and CoreDNS."""
     parts: tuple[str, ...] = ()
-    """As for `KubeadmUpgrade`."""
+    """Parts in the store with a kubeadm to use instead of the installed one."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = {"root": self.root, "node": self.node, "version": self.version}

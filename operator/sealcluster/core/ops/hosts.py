@@ -114,7 +114,7 @@ class PutFiles(Op):
 @operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet")
 @dataclass(frozen=True, slots=True)
 class WriteBalancer(Op):
-    """Write the files of a worker's load balancer. If the kubelet does not end the former pod, it is restarted without it."""
+    """Write the files of a worker's load balancer. A kubelet that is cut off from the API and does not end the former pod is restarted without it."""
 
     files: tuple[File, ...]
     remove: tuple[str, ...] = ()
@@ -141,9 +141,9 @@ class RunScript(Op):
     joined: bool = False
     """The host is part of a cluster: kubelet is stopped while the script runs. If the script installs another containerd, all containers start anew."""
     hardened: bool = False
-    """As for `KubeadmInit`. Only for joined hosts: the script writes kubelet's unit again."""
+    """Then let only root read the kubelet's unit and configuration. Only for joined hosts: the script writes kubelet's unit again."""
     ports: tuple[str, ...] = ()
-    """As for `Claim`. Hosts that an earlier release claimed have none yet."""
+    """Ports and ranges that no outgoing connection may use. Hosts that an earlier release claimed have none yet."""
     foreign: bool = False
     """True if what another tool has installed is removed first."""
 
@@ -156,7 +156,10 @@ class RunScript(Op):
 @operation(script="op_guest", repeatable=False, secrets={"env": secret_values}, unit="")
 @dataclass(frozen=True, slots=True)
 class Guest(Op):
-    """Unpack the parts of an image into `workdir` and run the image's commands in order. Stops at the first one that fails."""
+    """Unpack the parts of an image into `workdir` and run the image's commands in order. Stops at the first one that fails.
+
+    Not idempotent: the commands may do anything.
+    """
 
     workdir: str
     commands: tuple[str, ...]
@@ -242,7 +245,7 @@ class PrepareConversion(Op):
     """``user:password`` of the registry, in base64."""
     images: tuple[str, ...]
     entries: tuple[tuple[str, str], ...]
-    """As for `WriteHosts`. Other lines for these names are removed."""
+    """(address, name) for /etc/hosts. Other lines for these names are removed."""
     files: tuple[File, ...] = ()
     """The audit policy, for a host that has none."""
 

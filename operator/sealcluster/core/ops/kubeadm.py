@@ -57,7 +57,7 @@ class KubeadmJoin(Op):
     server: str = ""
     """URL of the API server for kubelet on a control-plane host. Empty: the control-plane endpoint."""
     hardened: bool = False
-    """As for `KubeadmInit`."""
+    """Then let only root read the kubelet's unit and configuration."""
     own_api: tuple[str, str, int] = ("", "", 0)
     """Address on this host at which the API will answer once kubelet runs, the API's name and its port. /etc/hosts gets that entry before kubelet
     starts. Without an address, it stays as it is."""
@@ -101,11 +101,11 @@ class KubeadmConfigure(Op):
     node: str
     """Name of the host's Node."""
     config: bytes = field(default=b"", repr=False)
-    """As for `KubeadmInit`. Only on control-plane hosts: they store it in the cluster, where all hosts read it."""
+    """kubeadm's configuration. Only on control-plane hosts: they store it in the cluster, where all hosts read it."""
     hardened: bool = False
-    """As for `KubeadmInit`."""
+    """Then let only root read the kubelet's unit and configuration."""
     patches: str = ""
-    """As for `KubeadmUpgrade`."""
+    """Directory on the host with the user's patches."""
 
     def inputs(self) -> Inputs:
         return Inputs({"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches}).put(

@@ -8,10 +8,11 @@ from sealcluster.core.ports.hosts import Bastion, Credentials, Database, FactsQu
 from sealcluster.core.ports.images import Images, Progress, PullAuth
 from sealcluster.core.ports.pki import PKI, CertificatePolicy, Certs, NodeIdentity
 from sealcluster.core.ports.records import Backups, BackupTarget, Management, Records
-from sealcluster.core.ports.workload import DrainPods, Endpoint, Workload, Workloads
+from sealcluster.core.ports.workload import ApiServer, DrainPods, Workload, Workloads
 
 __all__ = [
     "PKI",
+    "ApiServer",
     "BackupTarget",
     "Backups",
     "Bastion",
@@ -21,7 +22,6 @@ __all__ = [
     "Credentials",
     "Database",
     "DrainPods",
-    "Endpoint",
     "FactsQuery",
     "Fence",
     "HostKeyPolicy",

@@ -47,6 +47,10 @@ class Workload(Protocol):
         """Cordon or uncordon the Node."""
         ...
 
+    async def unsettled_proxies(self) -> int:
+        """Count the outdated pods of kube-proxy plus its unavailable ones. The sum falls while they are replaced."""
+        ...
+
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Try once to evict all pods. Returns the number of remaining pods, and why the first of them is blocked ("" if none is).
 
@@ -81,7 +85,7 @@ class Workload(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Endpoint:
+class ApiServer:
     """API server of a control-plane host."""
 
     host: str
@@ -93,6 +97,6 @@ class Endpoint:
 class Workloads(Protocol):
     """Connects to the APIs of new clusters."""
 
-    def open(self, cluster: str, endpoints: Sequence[Endpoint], domain: str, pki: PKI) -> Workload:
+    def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> Workload:
         """Return the API of this cluster. Connections are pooled, and opened at the first use."""
         ...

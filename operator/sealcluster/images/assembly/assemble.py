@@ -33,7 +33,8 @@ from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, parse_config
 from sealcluster.images.store import records
 from sealcluster.images.store.content import ContentStore
 
-EXECUTABLE, PLAIN = 0o755, 0o644
+EXECUTABLE = 0o755
+PLAIN = 0o644
 _CONFIG_TYPE = "application/vnd.oci.image.config.v1+json"
 _LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sealcluster.core.builtin import Origin, is_built_in
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.view import ARCHITECTURES
+from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly.archive_writer import StoredImage, stored_image, write_archive
 from sealcluster.images.assembly.containers import find_container, pull_containers
 from sealcluster.images.assembly.workshop import Workshop

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sealcluster.core.builtin import BUILT_FROM, KUBERNETES, RECIPE, Input, Origin, built_from
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.view import ARCHITECTURES
+from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
 from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree

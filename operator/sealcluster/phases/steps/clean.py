@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import CleanHost, Job, ReleaseHost
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.host_removal import CLEAN_JOB
 
@@ -28,5 +30,5 @@ def clean_job(view: ClusterView, host: HostView) -> Job:
 
 async def clean(context: Context, view: ClusterView, host: HostView) -> None:
     """Clean the host. Changes that are not ours stay on it, and people read which."""
-    result = await context.executor.run(host.name, clean_job(view, host), reason="HostNotClean")
+    result = await context.executor.run(host.name, clean_job(view, host), reason=Reason.HOST_NOT_CLEAN)
     context.remember_differences(host.name, result.output[:MAX_DIFFERENCES].splitlines())

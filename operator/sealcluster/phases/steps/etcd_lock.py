@@ -6,10 +6,12 @@ import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import replace
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, TransientError
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
 
@@ -37,7 +39,7 @@ async def remove_member(context: Context, view: ClusterView, host: HostView, *, 
         return
     job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)
     async with etcd_lock(context, on):
-        await context.executor.run(on, job, reason="EtcdUnhealthy")
+        await context.executor.run(on, job, reason=Reason.ETCD_UNHEALTHY)
 
 
 async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
@@ -50,4 +52,4 @@ async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
     facts = await context.executor.hold(host.name)
     busy = next((j.step for j in facts.jobs.values() if j.state == "running" and j.step in ETCD_JOBS), "") if facts else ""
     if busy:
-        raise TransientError(f"removing an etcd member: {busy} runs on {host.name}", host=host.name, reason="EtcdUnhealthy")
+        raise TransientError(f"removing an etcd member: {busy} runs on {host.name}", host=host.name, reason=Reason.ETCD_UNHEALTHY)

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TransientError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import Job, KubeadmJoin, KubeadmReset
 from sealcluster.core.plan import ActionType, Stops
-from sealcluster.core.view import RESET_JOB, ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.load_balancer import HAPROXY, balancer, balancer_files
-from sealcluster.rules.names import JOIN_JOB, JOIN_TIMEOUT, digest_role
+from sealcluster.rules.names import JOIN_TIMEOUT, digest_role
 
 RESET = ActionType("reset", "clean up after the failed join", Stops.NOTHING)
 
@@ -28,7 +31,7 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
     """Create a token and run kubeadm with our configuration."""
     leader = view.leader
     if leader is None or view.pki is None:
-        raise TransientError("joining: no API server answers", host=host.name, step=JOIN_JOB, reason="ControlPlaneUnhealthy")
+        raise TransientError("joining: no API server answers", host=host.name, step=JOIN_JOB, reason=Reason.CONTROL_PLANE_UNHEALTHY)
     token = context.token()
     await context.executor.workload.ensure_token(token, TOKEN_TTL)
     # A worker's kubelet keeps this name. /etc/hosts resolves it to the leader now, and to the worker's own load balancer later.
@@ -39,19 +42,19 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
     # kubelet starts static pods at once if they are there when it starts, otherwise up to 20 seconds later.
     files = static_files(view, host) if host.is_control_plane else balancer_files(view, host)
     role = "control-plane" if host.is_control_plane else "worker"
-    server = f"https://{host.node_ip}:{inputs.bind_port}" if host.is_control_plane and inputs.minor >= LOCAL_API_SERVER_MINOR else ""
+    server = f"https://{host.node_ip}:{inputs.endpoint_port}" if host.is_control_plane and inputs.minor >= LOCAL_API_SERVER_MINOR else ""
     # Until lvscare runs, packets to its address would leave the host.
     own = host.node_ip if server else "127.0.0.1" if not host.is_control_plane and balancer(view, host) == HAPROXY else ""
     own_api = own, inputs.endpoint_domain, inputs.endpoint_port
     op = KubeadmJoin(config, role, files, render_discovery(discovery).encode(), server, view.state.hardened, own_api)
-    await context.executor.run(host.name, Job(JOIN_JOB, _digest(view, host), op, timeout=JOIN_TIMEOUT), reason="KubeadmJoinFailed")
+    await context.executor.run(host.name, Job(JOIN_JOB, _digest(view, host), op, timeout=JOIN_TIMEOUT), reason=Reason.KUBEADM_JOIN_FAILED)
 
 
 async def reset(context: Context, view: ClusterView, host: HostView) -> None:
     """Run `kubeadm reset` on a host whose join failed."""
     attempt = host.facts.attempts(JOIN_JOB) if host.facts else 0
     job = Job(RESET_JOB, digest(_digest(view, host), attempt), KubeadmReset(), timeout=300)
-    await context.executor.run(host.name, job, reason="KubeadmJoinFailed")
+    await context.executor.run(host.name, job, reason=Reason.KUBEADM_JOIN_FAILED)
 
 
 def _digest(view: ClusterView, host: HostView) -> str:

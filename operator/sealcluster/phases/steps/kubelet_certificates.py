@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File, InstallKubeletCertificates, Job, RequestKubeletCertificates
 from sealcluster.core.ports import NodeIdentity
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.certificates import PKI_DIRECTORY, parse_requests, request_config
 from sealcluster.rules.kubeadm_inputs import certificate_policy

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, version_numbers
+from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.ops import Job, KubeadmUpgrade
-from sealcluster.core.view import ClusterView, HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.defaults import with_shutdown_flags
 from sealcluster.rules.kubeadm_inputs import patches
-from sealcluster.rules.kubernetes_versions import UPGRADE_JOB, kubeadm_parts, upgrade_digest
+from sealcluster.rules.kubernetes_versions import kubeadm_parts, upgrade_digest
 
 
 async def upgrade(context: Context, view: ClusterView, host: HostView, image: ImageInfo | None = None) -> None:
@@ -30,4 +33,4 @@ async def upgrade(context: Context, view: ClusterView, host: HostView, image: Im
         minor = version_numbers(view.running_version)[1]
         await context.executor.workload.change_kubeadm_configuration(lambda stored: with_shutdown_flags(stored, minor))
     op = KubeadmUpgrade(paths.rootfs(view.name), version, host.name, role, first=first, parts=parts, patches=patches(view, host))
-    await context.executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason="KubeadmUpgradeFailed")
+    await context.executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason=Reason.KUBEADM_UPGRADE_FAILED)

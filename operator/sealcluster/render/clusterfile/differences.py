@@ -25,7 +25,7 @@ def reduce_documents(sections: Sections, around: Surroundings, vip: str) -> None
     domain = sections.endpoint.get("domain", "apiserver.cluster.local")
     inputs = ClusterInputs(f"v1.{minor}.0", around.addresses, endpoint_domain=domain, vip=vip)
     _take_sans(read["cluster"].get("apiServer", {}), api_server_sans(inputs), sections)
-    registration = {"nodeRegistration": registration_defaults(inputs)}
+    registration = {"nodeRegistration": registration_defaults()}
     kubelet = check_kubelet(typed.kubelet, minor, f"{around.source}.kubelet", strict=False)
     proxy = check_kube_proxy(typed.kube_proxy, minor, f"{around.source}.kubeProxy", strict=False)
     kept = {

@@ -27,8 +27,10 @@ _LOGGING: Defaults = {
     "logging.verbosity": (0,),
 }
 
+_ANY_ADDRESS = "0.0.0.0"  # nosec B104 - a value to recognise
+
 KUBELET: Defaults = {
-    "address": ("0.0.0.0",),  # nosec B104 - a value to recognise
+    "address": (_ANY_ADDRESS,),
     "authentication.anonymous.enabled": (False,),
     "authentication.webhook.cacheTTL": ("2m0s",),
     "authentication.webhook.enabled": (True,),
@@ -66,7 +68,7 @@ KUBELET: Defaults = {
     "featureGates.TTLAfterFinished": (True,),
     "fileCheckFrequency": ("20s",),
     "hairpinMode": ("promiscuous-bridge",),
-    "healthzBindAddress": ("0.0.0.0", "127.0.0.1"),  # nosec B104 - a value to recognise
+    "healthzBindAddress": (_ANY_ADDRESS, "127.0.0.1"),
     "healthzPort": (10248,),
     "httpCheckFrequency": ("20s",),
     "imageGCHighThresholdPercent": (85,),
@@ -108,7 +110,7 @@ KUBELET: Defaults = {
 }
 
 KUBE_PROXY: Defaults = {
-    "bindAddress": ("0.0.0.0",),  # nosec B104 - a value to recognise
+    "bindAddress": (_ANY_ADDRESS,),
     "bindAddressHardFail": (False,),
     "clientConnection.burst": (10,),
     "clientConnection.contentType": (_PROTOBUF,),
@@ -149,7 +151,7 @@ FLAGS = {
     ("audit-log-maxsize", "100"),
     ("audit-log-path", "/var/log/kubernetes/audit.log"),
     ("audit-policy-file", "/etc/kubernetes/audit-policy.yml"),
-    ("bind-address", "0.0.0.0"),  # nosec B104 - a value to recognise
+    ("bind-address", _ANY_ADDRESS),
     ("cluster-signing-duration", "876000h"),
     ("enable-aggregator-routing", "true"),
     ("experimental-cluster-signing-duration", "876000h"),

@@ -34,7 +34,8 @@ _KUBE_PROXY_SINCE = {28: ("logging",), 29: ("nftables",), 33: ("windowsRunAsServ
 _GATE_UNTIL = {"TTLAfterFinished": 23, "EphemeralContainers": 25}
 """Feature gates that sealos writes into its documents, with the last minor that supports them."""
 
-_NFTABLES_SINCE, _NFTABLES_DEFAULT = 29, 31
+_NFTABLES_SINCE = 29
+_NFTABLES_DEFAULT = 31
 _IPVS_DEPRECATED = 35
 
 KUBELET_DEFAULTS: dict[str, Any] = {
@@ -91,8 +92,6 @@ def check_kube_proxy(document: Document, minor: int, where: str, *, strict: bool
 def enforced_kubelet(cluster: ClusterInputs) -> dict[str, Any]:
     """Return the kubelet settings that the hosts' container runtime requires."""
     enforced: dict[str, Any] = {}
-    if cluster.cgroup_driver:
-        enforced["cgroupDriver"] = cluster.cgroup_driver
     if cluster.image_service_endpoint and cluster.minor >= 27:
         enforced["imageServiceEndpoint"] = cluster.image_service_endpoint
     return enforced

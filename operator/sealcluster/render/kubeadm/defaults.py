@@ -19,7 +19,7 @@ from datetime import timedelta
 from typing import Any
 
 from sealcluster.core import yaml_reader
-from sealcluster.render.kubeadm.inputs import V1BETA4_MINOR, ClusterInputs
+from sealcluster.render.kubeadm.inputs import ClusterInputs
 from sealcluster.render.kubeadm.merge import union
 from sealcluster.render.yaml_writer import dump
 
@@ -95,12 +95,9 @@ def cluster_defaults(cluster: ClusterInputs) -> dict[str, Any]:
     return document
 
 
-def registration_defaults(cluster: ClusterInputs) -> dict[str, Any]:
-    """Return the default nodeRegistration for init and join."""
-    registration: dict[str, Any] = {"imagePullPolicy": cluster.image_pull_policy}
-    if cluster.minor >= V1BETA4_MINOR and cluster.image_pull_policy != "Never":
-        registration["imagePullSerial"] = False
-    return registration
+def registration_defaults() -> dict[str, Any]:
+    """Return the default nodeRegistration for init and join. kubeadm pulls nothing: containerd has the images, and the kubelet pulls missing ones."""
+    return {"imagePullPolicy": "Never"}
 
 
 def api_server_sans(cluster: ClusterInputs) -> list[str]:

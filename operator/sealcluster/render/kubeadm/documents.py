@@ -57,7 +57,7 @@ def render_csr(cluster: ClusterInputs, node: NodeInputs) -> str:
 def render_join(cluster: ClusterInputs, node: NodeInputs, discovery: Discovery, *, control_plane: bool) -> str:
     """Return the file for `kubeadm join --config`. It contains the token, so keep it secret."""
     user = _user(cluster)
-    joined = merge({"nodeRegistration": registration_defaults(cluster)}, merge(_image(cluster)["join"], user["join"]))
+    joined = merge({"nodeRegistration": registration_defaults()}, merge(_image(cluster)["join"], user["join"]))
     enforced = enforce_join(joined, user["join"], cluster, node, discovery, control_plane=control_plane)
     return dump([write_documents({"join": enforced}, cluster.minor)["join"]])
 
@@ -72,7 +72,7 @@ def render_discovery(discovery: Discovery) -> str:
 def init_documents(cluster: ClusterInputs, node: NodeInputs) -> list[dict[str, Any]]:
     """Return the documents of `render_init` as data: InitConfiguration, ClusterConfiguration, kubelet, kube-proxy. No secrets."""
     user, image = _user(cluster), _image(cluster)
-    init = merge({"nodeRegistration": registration_defaults(cluster)}, merge(image["init"], user["init"]))
+    init = merge({"nodeRegistration": registration_defaults()}, merge(image["init"], user["init"]))
     kubelet = _kubelet(cluster)
     chosen = merge(image["cluster"], user["cluster"])
     merged = merge(harden_cluster(cluster_defaults(cluster), cluster, chosen, kubelet), chosen)
@@ -88,7 +88,7 @@ def init_documents(cluster: ClusterInputs, node: NodeInputs) -> list[dict[str, A
 
 def join_template(cluster: ClusterInputs) -> dict[str, Any]:
     """Return the common part of all JoinConfigurations, without host, token and role. For people to read."""
-    joined = merge({"nodeRegistration": registration_defaults(cluster)}, merge(_image(cluster)["join"], _user(cluster)["join"]))
+    joined = merge({"nodeRegistration": registration_defaults()}, merge(_image(cluster)["join"], _user(cluster)["join"]))
     return write_documents({"join": joined}, cluster.minor)["join"]
 
 

@@ -85,7 +85,7 @@ def _enforce_registration(
 
 def enforce_init(document: dict[str, Any], user: dict[str, Any], cluster: ClusterInputs, node: NodeInputs) -> dict[str, Any]:
     """Return the InitConfiguration for this host."""
-    enforced = {"localAPIEndpoint": {"advertiseAddress": node.address, "bindPort": cluster.bind_port}}
+    enforced = {"localAPIEndpoint": {"advertiseAddress": node.address, "bindPort": cluster.endpoint_port}}
     reject_conflicts(user, enforced, "spec.kubeadm.init")
     return _enforce_registration(merge(document, enforced), user, "init", cluster, node, control_plane=True)
 
@@ -99,7 +99,7 @@ def enforce_join(
     # With `bootstrapToken` instead, kubeadm waits until the controller manager has signed the cluster's address for a new token, and asks every 5 seconds.
     joined["discovery"] = {"file": {"kubeConfigPath": DISCOVERY_FILE}, "tlsBootstrapToken": discovery.token}
     if control_plane:
-        joined["controlPlane"] = {"localAPIEndpoint": {"advertiseAddress": node.address, "bindPort": cluster.bind_port}}
+        joined["controlPlane"] = {"localAPIEndpoint": {"advertiseAddress": node.address, "bindPort": cluster.endpoint_port}}
         reject_conflicts(user, {"controlPlane": joined["controlPlane"]}, "spec.kubeadm.join")
     return _enforce_registration(joined, user, "join", cluster, node, control_plane=control_plane)
 

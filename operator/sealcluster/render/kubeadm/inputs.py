@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, Literal
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
 ProxyMode = Literal["ipvs", "nftables", "iptables"]
@@ -36,7 +37,7 @@ _VERSION = re.compile(r"v?1\.(\d+)\.(\d+)([-+].*)?")
 class FieldError(TerminalError):
     """An invalid value, found before any host was changed. `field` is its path, starting with ``spec.`` or the file's name."""
 
-    default_reason = "InvalidSpec"
+    default_reason = Reason.INVALID_SPEC
 
     def __init__(self, field: str, problem: str, remedy: str = "") -> None:
         super().__init__(f"{field}: {problem}", remedy=remedy)
@@ -125,8 +126,6 @@ class ClusterInputs:
     """Addresses of all desired control-plane hosts that the API server's certificate must include."""
     endpoint_domain: str = "apiserver.cluster.local"
     endpoint_port: int = 6443
-    bind_port: int = 6443
-    """Port of each API server. Equals the endpoint's port, unless an external load balancer translates it."""
     vip: str | None = "10.103.97.2"
     pod_subnet: str = "100.64.0.0/10"
     service_subnet: str = "10.96.0.0/22"
@@ -140,12 +139,8 @@ class ClusterInputs:
     ca_validity: timedelta = timedelta(days=36500)
     single_node: bool = False
     """The cluster has a single host, whose Node also runs workloads."""
-    cgroup_driver: str | None = None
-    """Driver found on the hosts. None: systemd, unless a document sets another one."""
     image_service_endpoint: str | None = None
     """Socket of the image's CRI shim (``unix:///…``), if it has one."""
-    image_pull_policy: str = "Never"
-    """Policy for kubeadm's own pulls. Never, because containerd pulls the images beforehand and the kubelet pulls missing ones."""
     audit: bool = True
     """Enables the audit log, with the policy at /etc/kubernetes/audit-policy.yml."""
     hardened: bool = False

@@ -9,7 +9,11 @@ from __future__ import annotations
 from typing import Any, Final
 
 ARGS: Final = "arguments"
-_TEXT, _NUMBER, _FLAG, _LIST, _ANY = "string", "number", "boolean", "list", "anything"
+_TEXT = "string"
+_NUMBER = "number"
+_FLAG = "boolean"
+_LIST = "list"
+_ANY = "anything"
 
 _TIMEOUTS = {
     "controlPlaneComponentHealthCheck": _TEXT,

@@ -1,5 +1,5 @@
 # Makes the host a member of a cluster: records how it was, writes the owner file, reserves ports and sets the hostname.
-# Uses: ports picture removal kubeadm
+# Uses: ports fingerprint removal kubeadm
 # Inputs: cluster name hostname ports adopted ipv6
 
 # An interface that forwards ignores router advertisements, and loses their routes, unless accept_ra is 2. So that comes first.
@@ -42,7 +42,7 @@ if [ -n "$adopted" ]; then
 	exit 0
 fi
 if ! [ -e "$S/owner" ]; then
-	picture >"$S/picture.tmp" && replace_with_tmp "$S/picture" || fail "claiming the host: writing $S/picture failed: $(disk_usage "$S")"
+	fingerprint >"$S/picture.tmp" && replace_with_tmp "$S/picture" || fail "claiming the host: writing $S/picture failed: $(disk_usage "$S")"
 	record_foreign_files && { [ ! -e "$R/etc/hosts" ] || cp "$R/etc/hosts" "$S/hosts.claimed"; } ||
 		fail "claiming the host: listing the files that it has failed: $(disk_usage "$S")"
 fi

@@ -1,5 +1,5 @@
 # Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
-# Uses: kubeadm removal network hosts ports picture firewall
+# Uses: kubeadm removal network hosts ports fingerprint firewall
 # Inputs: root hosts_names vip_routes subnets in/commands in/env
 
 # Stop other jobs: their results are no longer needed. Jobs refuse `systemctl stop`.

@@ -10,6 +10,10 @@ left() {
 	crictl pods -q --state ready --label "component=$pod" 2>/dev/null | grep -x -F -f "$former"
 }
 
+reaches_api() {
+	kubectl --kubeconfig "$R/etc/kubernetes/kubelet.conf" --request-timeout 3s get --raw /livez >/dev/null 2>&1
+}
+
 # An interrupted job has listed them already.
 [ -e "$former" ] && changed=1 || changed=''
 [ -n "$changed" ] || crictl pods -q --state ready --label "component=$pod" >"$former" 2>/dev/null
@@ -21,8 +25,9 @@ done <in/remove
 record_managed
 
 waited=0
-while [ -n "$changed" ] && [ -n "$(left)" ]; do
-	if [ "$waited" -ge 10 ]; then
+while [ -n "$changed" ] && [ -n "$(left)" ] && [ "$waited" -lt 30 ]; do
+	# One that is only slow is left alone: all workers get this job at once, and a restart makes their pods unready for a moment.
+	if [ "$waited" -ge 10 ] && ! reaches_api && [ -n "$(left)" ]; then
 		systemctl stop kubelet.service
 		left | xargs -r crictl rmp -f >/dev/null
 		restart_kubelet

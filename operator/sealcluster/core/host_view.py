@@ -1,0 +1,164 @@
+"""One host at one moment: its entries in the spec and on record, and its last observation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from sealcluster.core.facts import HostFacts
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.plan import Problem
+from sealcluster.core.state import InventoryEntry
+
+if TYPE_CHECKING:
+    from sealcluster.api import Host
+
+BOOT_TIME = 900.0
+"""Seconds for which the silence of a host that is being updated counts as its reboot. Large servers need several minutes."""
+
+
+@dataclass(frozen=True, slots=True)
+class HostView:
+    """One host: its entry in the spec and in the inventory, and its last observation or the error that prevented it."""
+
+    name: str
+    spec: Host | None = None
+    """None once the host was removed from the spec."""
+    entry: InventoryEntry | None = None
+    """What the state record holds of it; None until it is claimed."""
+    facts: HostFacts | None = None
+    error: Problem | None = None
+    host_key: str = ""
+    """Public key line (OpenSSH format) that the host showed on this connection."""
+    missing_certificates: tuple[str, ...] = ()
+    """Leaf certificates that a control-plane host needs and that are absent, foreign or lack a name."""
+    soonest_expiry: float | None = None
+    kubelet_expiry: float | None = None
+    """When the client certificate of its kubelet expires."""
+    kubelet_of_former_authority: bool = False
+    """True if a certificate authority that was replaced has signed that certificate."""
+    renewals: Mapping[str, float] = field(default_factory=dict)
+    """When each of the host's leaf certificates is to be renewed."""
+    clock: float | None = None
+    """The host's own clock now: what it showed at the last observation, plus the time since then on a clock that never jumps."""
+    failures: int = 0
+    """Failed observations since the last successful one."""
+    unreachable_for: float = 0.0
+    """Seconds since the first of these failures."""
+    unchanged_for: Mapping[str, float] = field(default_factory=dict)
+    """By file name of a static pod: seconds between the first and the last observation of its manifest as it is now, present or missing.
+    An operator that restarts begins at 0."""
+    etcd_down_for: float = 0.0
+    """Seconds between the first and the last observation in a row that found no healthy etcd member on the host."""
+    node_missing: int = 0
+    """Observations in a row in which the host was joined and the cluster's API had no Node of its name."""
+    node_missing_for: float = 0.0
+    """Seconds since the first of these observations."""
+    node_replaced: bool = False
+    """True if the host's Node was deleted and registered again since the host joined and booted, and the new Node has another pod network than the
+    bridge on the host."""
+
+    @property
+    def roles(self) -> tuple[str, ...]:
+        """Roles in the spec; for a removed host, those on record."""
+        if self.spec is not None:
+            return tuple(str(r) for r in self.spec.roles)
+        return self.entry.roles if self.entry else ()
+
+    @property
+    def is_control_plane(self) -> bool:
+        """True for a control-plane host."""
+        if self.spec is not None:
+            return self.spec.is_control_plane
+        return self.entry is not None and "control-plane" in self.entry.roles
+
+    @property
+    def was_control_plane(self) -> bool:
+        """True if the host was claimed as a control-plane host, whatever the spec says now."""
+        return "control-plane" in self.entry.roles if self.entry else self.is_control_plane
+
+    @property
+    def leaving(self) -> bool:
+        """True if the host must leave: it was removed from the spec, its role changed, or its removal has begun."""
+        return self.entry is not None and (self.spec is None or self.entry.leaving or self.is_control_plane != self.was_control_plane)
+
+    @property
+    def foreign(self) -> bool:
+        """True for an adopted host until it is converted."""
+        return self.entry is not None and self.entry.foreign
+
+    @property
+    def booting(self) -> bool:
+        """True while a host that is being updated does not answer because it probably reboots."""
+        expected = self.entry is not None and self.entry.drained_for_update and self.unreachable_for < BOOT_TIME
+        return expected and self.error is not None and not self.error.terminal
+
+    @property
+    def maintenance(self) -> bool:
+        """True if a person has set the host aside. Nothing is changed there but its Node, which is drained."""
+        return self.spec is not None and bool(self.spec.maintenance) and not self.leaving
+
+    @property
+    def address(self) -> str:
+        """Address for SSH."""
+        return self.spec.address if self.spec is not None else (self.entry.address if self.entry else "")
+
+    @property
+    def api_address(self) -> str:
+        """Address at which clients outside the cluster reach the host's API server. A DNS name is only for SSH."""
+        return self.address if self.address.rpartition(".")[2].isdigit() else self.node_ip
+
+    @property
+    def node_ip(self) -> str:
+        """Address inside the cluster; empty while a new host that the spec gives by name has not answered.
+
+        A joined host has that of its kubelet until it is moved. It is asked first: an earlier release may have put another one on record.
+        """
+        recorded = (self.entry.node_ip or self.entry.address) if self.entry else ""
+        if self.facts is not None and self._member:
+            recorded = self.facts.node_address or recorded
+        elif self.facts is not None and self._given_ip:
+            recorded = ""
+        return recorded or self._given_ip or (self.facts.ssh_address if self.facts is not None else "")
+
+    @property
+    def wanted_ip(self) -> str:
+        """Address inside the cluster by the spec. A host that is given by name keeps its own."""
+        return self._given_ip or self.node_ip
+
+    @property
+    def node_ipv6(self) -> str:
+        """IPv6 address inside the cluster, if that has dual stack; empty if none is known."""
+        return self.facts.node_ipv6 if self.facts is not None and self._member else self.wanted_ipv6
+
+    @property
+    def wanted_ipv6(self) -> str:
+        """That of the spec, else the one of the Node. It is chosen anew only together with the IPv4 address."""
+        given = self.spec.node_ipv6 if self.spec is not None else None
+        if given or self.facts is None:
+            return given or (self.entry.node_ipv6 if self.entry else "")
+        stays = self._member and self.wanted_ip == self.node_ip
+        return self.facts.node_ipv6 if stays else self.facts.ipv6_beside.get(self.wanted_ip, "")
+
+    @property
+    def _given_ip(self) -> str:
+        return "" if self.spec is None else self.spec.node_ip or ("" if self.spec.by_name else self.spec.address)
+
+    @property
+    def _member(self) -> bool:
+        return self.done(JOIN_JOB) or self.done(INIT_JOB)
+
+    def done(self, step: str, digest: str | None = None) -> bool:
+        """True if the host's journal has this step as done. False while the host is unreachable."""
+        return self.facts is not None and self.facts.done(step, digest)
+
+    def running(self, step: str, digest: str) -> bool:
+        """True while this very job runs on the host. A new operator then waits for its end and sends nothing."""
+        job = self.facts.jobs.get(step) if self.facts is not None else None
+        return job is not None and job.state == "running" and job.digest == digest
+
+    @property
+    def claimed(self) -> bool:
+        """True if the host's owner file names a cluster. Preflight checks that it is this one."""
+        return self.facts is not None and self.facts.owner is not None

@@ -1,0 +1,23 @@
+"""The steps of a host's journal that tell what it is and what it runs. Existing hosts have them: never change these words."""
+
+CLAIM_JOB = "claim"
+INIT_JOB = "kubeadm-init"
+JOIN_JOB = "kubeadm-join"
+RESET_JOB = "kubeadm-reset"
+
+ROOTFS_PARTS_JOB = "rootfs-parts"
+"""The root file system of the images was installed."""
+ROOTFS_FILES_JOB = "rootfs"
+"""The files that are rendered for it were written."""
+INIT_SCRIPT = "init"
+"""The images' script of this name ran."""
+
+UPDATE_JOB = "update"
+"""The permission to replace the images on a joined host."""
+SETTINGS_JOB = "settings"
+"""Its digest tells which kubeadm documents were applied to the host since it joined."""
+UPGRADE_JOB = "kubeadm-upgrade"
+RETURN_JOB = "etcd-restore-return"
+"""A restore of etcd took the control plane back to the version before."""
+ETCD_PATCH_JOB = "etcd-patch"
+"""The member of etcd took a later patch before an upgrade."""

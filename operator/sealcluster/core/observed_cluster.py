@@ -1,0 +1,359 @@
+"""One SealCluster at one moment, and the questions that follow from its spec and its facts alone."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from sealcluster.core.container_images import registry_content
+from sealcluster.core.digest import digest
+from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts
+from sealcluster.core.host_view import HostView
+from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
+from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
+from sealcluster.core.paths import API_SERVER_MANIFEST
+from sealcluster.core.plan import Action, Failure, Hold, Problem
+from sealcluster.core.ports import PKI
+from sealcluster.core.state import StateRecord
+
+if TYPE_CHECKING:
+    from sealcluster.api import SealClusterSpec
+
+MAX_SKEW = 30.0
+"""Seconds by which a host's clock may differ from the median of all hosts."""
+
+REGISTRY_PATIENCE = 300.0
+"""Seconds without its host after which another control-plane host serves the registry. Kubernetes waits as long before it replaces the pods of a
+dead node, and their images come from the registry."""
+
+ARCHITECTURES = ("amd64", "arm64")
+"""Architectures of hosts that can join, as in OCI images."""
+
+ARCH_LABEL = "kubernetes.io/arch"
+"""Label that the kubelet sets on its Node."""
+
+
+@dataclass(frozen=True, slots=True)
+class BackupView:
+    """The cluster's folder in its S3 store."""
+
+    url: str = ""
+    """``s3://<bucket>/<folder>``."""
+    found: tuple[Backup, ...] = ()
+    """The newest first."""
+    problem: Problem | None = None
+    """Why the last observation failed. `found` is then from an earlier one."""
+
+
+@dataclass(frozen=True)
+class ObservedCluster:
+    """The spec, the records and the observations. `core.view.ClusterView` adds what differs between them."""
+
+    name: str
+    namespace: str
+    generation: int
+    spec: SealClusterSpec
+    state: StateRecord
+    hosts: Mapping[str, HostView]
+    """In the spec's order; removed hosts last."""
+    images: Mapping[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
+    """By architecture, in the spec's order. Empty until resolved. On the way to a version more than three minors ahead, the rootfs image is that of the
+    next stage."""
+    intermediate: Mapping[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
+    """Rootfs images of the minor versions that control planes take before that of `images`, by architecture, ascending."""
+    destinations: Mapping[str, ImageInfo] = field(default_factory=dict)
+    """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
+    cluster: ClusterFacts = field(default_factory=ClusterFacts)
+    pki: PKI | None = field(default=None, repr=False)
+    registry_password: str = field(default="", repr=False)
+    running: Mapping[str, Action] = field(default_factory=dict)
+    """Running actions by queue."""
+    failures: Mapping[str, Failure] = field(default_factory=dict)
+    """By the key of the failed action."""
+    now: float = 0.0
+    """Wall clock of the operator, for certificates and the hosts' clocks."""
+    monotonic: float = 0.0
+    """Seconds on a clock that never jumps, for intervals."""
+    observed_for: float = 0.0
+    """Seconds since this operator began to observe the cluster."""
+    deleting: bool = False
+    drained: frozenset[str] = frozenset()
+    """Leaving nodes that were seen without pods."""
+    differences: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By cleaned host: what differs from its state before the claim, such as ``/etc/fstab (changed)``."""
+    ca_hash: str = ""
+    kubeconfig: str | None = field(default=None, repr=False)
+    """Content of the Secret `<name>-kubeconfig`."""
+    kubeconfig_renewal: float | None = None
+    """When its client certificate is to be renewed."""
+    backups: BackupView | None = None
+    """None until the store was observed, and for a cluster without one."""
+    annotations: Mapping[str, str] = field(default_factory=dict)
+    keeps_annotations: bool = True
+    """See `Desired`."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    config_texts: Mapping[tuple[str, str, str], str] = field(default_factory=dict, repr=False)
+    """Texts that the spec takes from Secrets and ConfigMaps, by kind, name and key."""
+    refused: Problem | None = None
+    """Why the object's newest spec was refused. `spec` is then the last accepted one."""
+    problems: tuple[Problem, ...] = ()
+    """Problems of the observation itself that concern no single host, such as a missing pull secret."""
+    hold: Hold | None = None
+    """Set while the records may be older than the cluster, or another manager has it."""
+
+    def clock_of(self, host: HostView) -> float:
+        """The host's clock, which its journal and its certificates go by. The operator's own clock may have jumped since the observation."""
+        return host.clock if host.clock is not None else self.now + (host.facts.skew if host.facts is not None else 0.0)
+
+    # --- running actions ---------------------------------------------------------------------------------------
+    @cached_property
+    def running_keys(self) -> frozenset[str]:
+        """Keys of the running actions."""
+        return frozenset(action.key for action in self.running.values())
+
+    # --- hosts -------------------------------------------------------------------------------------------------
+    @cached_property
+    def desired(self) -> tuple[HostView, ...]:
+        """Hosts of the spec, in its order, without those that must leave before they can join again."""
+        return tuple(
+            h
+            for h in self.hosts.values()
+            if h.spec is not None and not h.leaving and not self._renamed(h) and not self.belongs_to_lost_control_plane(h)
+        )
+
+    def _renamed(self, host: HostView) -> bool:
+        """True if the machine is still on record under another name. That host has to be released first."""
+        owner = host.facts.owner if host.facts is not None else None
+        return (
+            owner is not None
+            and owner.cluster_id == self.state.cluster_id
+            and owner.name not in ("", host.name)
+            and (owner.name in self.state.inventory)
+        )
+
+    def belongs_to_lost_control_plane(self, host: HostView) -> bool:
+        """True for a host of the control plane that was given up as lost, while a new one is built. Nothing is changed on it."""
+        owner = host.facts.owner if host.facts is not None else None
+        given_up = bool(self.state.rebuild) and host.is_control_plane and host.entry is None
+        return given_up and owner is not None and owner.cluster_id == self.state.cluster_id
+
+    @cached_property
+    def control_plane(self) -> tuple[HostView, ...]:
+        """Desired control-plane hosts."""
+        return tuple(h for h in self.desired if h.is_control_plane)
+
+    @cached_property
+    def workers(self) -> tuple[HostView, ...]:
+        """Desired workers."""
+        return tuple(h for h in self.desired if not h.is_control_plane)
+
+    @cached_property
+    def leaving(self) -> tuple[HostView, ...]:
+        """Hosts of ours that must leave, for good or to join again with another role."""
+        return tuple(h for h in self.hosts.values() if h.leaving)
+
+    @cached_property
+    def node_addresses(self) -> tuple[str, ...]:
+        """Addresses inside the cluster of all hosts, also of those that are not claimed or not released yet. Sorted."""
+        found = {address for h in self.hosts.values() for address in (*self.ips(h), *self.wanted_ips(h))}
+        recorded = (address for h in self.hosts.values() if h.entry is not None for address in (h.entry.node_ip, h.entry.node_ipv6))
+        return tuple(sorted({*found, *recorded} - {""}))
+
+    def ips(self, host: HostView) -> tuple[str, ...]:
+        """The host's addresses inside the cluster, one of each family."""
+        return (host.node_ip, host.node_ipv6) if self.spec.network.dual_stack else (host.node_ip,)
+
+    def wanted_ips(self, host: HostView) -> tuple[str, ...]:
+        """Those that it must have."""
+        return (host.wanted_ip, host.wanted_ipv6) if self.spec.network.dual_stack else (host.wanted_ip,)
+
+    @cached_property
+    def node_addresses_digest(self) -> str:
+        """Identity of these addresses. Each of thousands of hosts is compared with it."""
+        return digest(*self.node_addresses)
+
+    @cached_property
+    def registry_hosts(self) -> tuple[HostView, ...]:
+        """Hosts that serve the cluster's registry: those with the role, else the control-plane host on record, else the first fit one.
+
+        A host that has been down for REGISTRY_PATIENCE is the last choice.
+        """
+        down = {h.name for h in self.desired if h.unreachable_for >= REGISTRY_PATIENCE and self.down(h)}
+        named = tuple(h for h in self.desired if "registry" in h.roles)
+        if named:
+            return tuple(sorted(named, key=lambda h: h.name in down))
+        hosts = tuple(h for h in self.control_plane if h.name not in down) or self.control_plane
+        recorded = tuple(h for h in hosts if h.entry is not None and h.entry.registry)
+        claimed = tuple(h for h in hosts if h.done(CLAIM_JOB))
+        fit = tuple(h for h in hosts if h.facts is not None and not self.failing(h))
+        return (recorded or claimed or fit or hosts)[:1]
+
+    @property
+    def registry(self) -> HostView | None:
+        """The registry host that hosts' entries point to."""
+        return self.registry_hosts[0] if self.registry_hosts else None
+
+    def joined(self, host: HostView) -> bool:
+        """True if the host is part of the cluster, by its own journal."""
+        if host.facts is None:
+            return host.name in self.cluster.nodes
+        if self.state.init.initialized and self.state.init.host == host.name and host.done(INIT_JOB):
+            return True
+        return host.done(JOIN_JOB)
+
+    @cached_property
+    def joined_control_plane(self) -> tuple[HostView, ...]:
+        """Control-plane hosts that are part of the cluster, leaving ones included."""
+        return tuple(h for h in self.hosts.values() if h.was_control_plane and self.joined(h))
+
+    @cached_property
+    def serving_control_plane(self) -> tuple[HostView, ...]:
+        """Joined control-plane hosts that stay. Load balancers send traffic to them."""
+        return tuple(h for h in self.joined_control_plane if not h.leaving) or self.joined_control_plane
+
+    @cached_property
+    def to_be_replaced(self) -> tuple[HostView, ...]:
+        """Control-plane hosts that were removed from the spec and have not begun to leave. They may serve until others have joined."""
+        hosts = (h for h in self.leaving if h.is_control_plane and h.entry is not None and not h.entry.leaving)
+        return tuple(h for h in hosts if h.facts is not None and self.joined(h))
+
+    @cached_property
+    def leader(self) -> HostView | None:
+        """A reachable control-plane host whose API server answers. Any will do; the first in the spec's order is taken."""
+        for host in self.serving_control_plane:
+            if host.facts is not None and host.name in self.cluster.ready_control_plane and not host.maintenance:
+                return host
+        return None
+
+    @cached_property
+    def init_host(self) -> HostView | None:
+        """Where `kubeadm init` runs or ran: the host on record, even if it is leaving; before any attempt, the first usable one."""
+        if self.state.init.host in self.hosts:
+            return self.hosts[self.state.init.host]
+        usable = [h for h in self.control_plane if h.facts is not None and not self.failing(h) and h.done(CLAIM_JOB)]
+        return usable[0] if usable else None
+
+    def node(self, host: HostView) -> NodeFacts | None:
+        """The Node of this host."""
+        return self.cluster.nodes.get(host.name)
+
+    @property
+    def initialized(self) -> bool:
+        """True once a successful `kubeadm init` is on record."""
+        return self.state.init.initialized
+
+    @property
+    def adopted(self) -> bool:
+        """True for a cluster that another tool has made, from before it is on record until its conversion begins."""
+        return not self.state.converted and (self.state.adopted or (bool(self.spec.adopt) and not self.state.inventory))
+
+    @property
+    def server_name(self) -> str:
+        """A name that the certificate of every API server has."""
+        return "kubernetes" if self.state.adopted else str(self.spec.endpoint.domain)
+
+    # --- images ------------------------------------------------------------------------------------------------
+
+    def desired_images(self, host: HostView) -> tuple[ImageInfo, ...]:
+        """The spec's images for this host's architecture, even if the host still runs others; empty while unknown."""
+        return self.images.get(host.facts.arch, ()) if host.facts is not None else ()
+
+    @property
+    def destination(self) -> str:
+        """Kubernetes version of the spec's rootfs image, if `images` has that of an earlier stage."""
+        return next((image.version for image in self.destinations.values()), "")
+
+    def intermediate_for(self, host: HostView) -> tuple[ImageInfo, ...]:
+        """Rootfs images of the minor versions that control planes take before that of `images`, for this host's architecture."""
+        return self.intermediate.get(host.facts.arch, ()) if host.facts is not None else ()
+
+    def arch_of(self, host: HostView) -> str:
+        """Architecture of the host, and that of its Node while the host does not answer; empty while unknown."""
+        node = self.node(host)
+        return host.facts.arch if host.facts is not None else node.labels.get(ARCH_LABEL, "") if node is not None else ""
+
+    @cached_property
+    def registry_tree(self) -> RegistryTree:
+        """Content of the cluster's registry: that of all images, and of the versions that control planes take before, for the architectures of all
+        hosts. A host whose architecture is unknown may have any."""
+        found = {self.arch_of(h) for h in self.desired}
+        needed = [arch for arch in self.images if arch in found or "" in found]
+        return registry_content({arch: (*self.intermediate.get(arch, ()), *self.images[arch]) for arch in needed})
+
+    @cached_property
+    def unresolved_architecture(self) -> str:
+        """An architecture of joined hosts whose images are not known yet; empty: none. Until then, nobody can tell what the registry must serve."""
+        found = {self.arch_of(h) for h in self.desired if self.joined(h)}
+        return next(iter(sorted(found & set(ARCHITECTURES) - self.images.keys())), "")
+
+    def version_of(self, host: HostView) -> str:
+        """Kubernetes version that the host runs: that of its API server, on workers that of kubelet."""
+        image = host.facts.pod_images.get(API_SERVER_MANIFEST, "") if host.facts is not None else ""
+        node = self.node(host)
+        found = VERSION.search(image.rpartition(":")[2]) or VERSION.search(node.version if node else "")
+        return found.group() if found else self.state.version
+
+    @cached_property
+    def any_images(self) -> tuple[ImageInfo, ...]:
+        """The images of some architecture, for what is the same in all: names, versions, commands."""
+        return next(iter(self.images.values()), ())
+
+    def is_pod_network(self, image: ImageInfo) -> bool:
+        """True if the spec says so, else if the image does. Nodes become Ready with it, and it works for hosts that join later."""
+        entry = self.spec.image(image.name)
+        declared = entry.pod_network if entry else None
+        return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
+
+    @cached_property
+    def rootfs(self) -> ImageInfo | None:
+        """The rootfs image of some architecture."""
+        return next((i for i in self.any_images if i.type == "rootfs"), None)
+
+    @property
+    def version(self) -> str:
+        """Kubernetes version of the spec's images, such as ``v1.34.4``; empty while unknown."""
+        return self.rootfs.version if self.rootfs else self.state.version
+
+    @property
+    def running_version(self) -> str:
+        """Kubernetes version that every control-plane host runs, or a newer one; empty while unknown."""
+        return self.state.version if self.initialized and self.state.version else self.version
+
+    # --- health ------------------------------------------------------------------------------------------------
+    def failing(self, host: HostView) -> bool:
+        """True if the host is unreachable, its own actions keep failing, or it is set aside. Other hosts do not wait for it."""
+        return host.error is not None or host.name in self._failing or host.maintenance
+
+    def down(self, host: HostView) -> bool:
+        """True if neither we nor the cluster's API server can reach the host. If only we cannot, it may still serve the other hosts."""
+        node = self.node(host)
+        return host.error is not None and self.cluster.reachable and (node is None or not node.ready)
+
+    @cached_property
+    def _failing(self) -> frozenset[str]:
+        return frozenset(
+            f.problem.host for f in self.failures.values() if not f.problem.housekeeping and (f.count >= 2 or f.problem.terminal)
+        )
+
+    @cached_property
+    def first_unhealthy(self) -> str:
+        """The first thing that is not healthy, for people; empty if everything is."""
+        if not self.initialized:
+            return "the control plane"
+        if not self.cluster.reachable:
+            return "an API server"
+        for host in self.control_plane:
+            if host.name not in self.cluster.ready_control_plane and not host.maintenance:
+                return f"the API server on {host.name}"
+        for host in self.desired:
+            node = self.node(host)
+            if not host.maintenance and (node is None or not node.ready):
+                return f"node {host.name} to be Ready"
+        return "" if self.cluster.dns_ready else "CoreDNS"
+
+    @property
+    def healthy(self) -> bool:
+        """True if every desired node is Ready, every API server answers and DNS works."""
+        return not self.first_unhealthy

@@ -1,0 +1,99 @@
+"""A state record that is older than the cluster (a restored backup): nothing is initialised again, and a person is asked."""
+
+import asyncio
+
+import pytest
+
+from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
+from sealcluster.pki.encryption import key_names
+from sim.planes import simulate_operator
+from sim.simulate import cluster, simulate
+from simulator import specs
+from simulator.management_plane import NAMESPACE
+
+
+@pytest.mark.parametrize("names", [("m1", "w1"), ("m1", "m2", "m3")], ids=["one master", "three masters"])
+def test_a_record_from_before_init_is_no_reason_to_init_again(names):
+    async def scenario(sim):
+        await sim.settled()
+        records = sim.management.history
+        old = next(r for r in reversed(records) if r.init.attempt == 0 and "m1" in r.inventory)
+        await sim.operators[-1].kill()
+        sim.management.state = old.dumps()
+        sim.management.version += 1
+        sim.work()
+        sim.start()
+        await asyncio.sleep(1800)
+        steps = {step for done in sim.work().values() for step in done}
+        assert not steps & {"kubeadm-init", "kubeadm-reset", "kubeadm-join"}, steps
+        assert sim.last.blocked
+        assert [p.reason for p in sim.last.problems if p.cluster] == ["StateUnreadable"]
+        assert not sim.last.ready
+
+        sim.management.state = records[-1].dumps() if records[-1].init.initialized else _newest(records).dumps()
+        sim.management.version += 1
+        await sim.operators[-1].kill()
+        sim.start()
+        await sim.settled()
+
+    def _newest(records):
+        return next(r for r in reversed(records) if r.init.initialized)
+
+    simulate(cluster(*names), scenario)
+
+
+def test_secrets_from_before_a_new_encryption_key_do_not_destroy_it():
+    """One operator works all the time between the backup and the loss, so no other fencing number tells that the records are old."""
+
+    def on_host(sim):
+        return key_names(sim.machine("m2").files.text("/etc/kubernetes/pki/encryption.yaml"))
+
+    async def scenario(sim):
+        await sim.settled()
+        management = sim.management
+        old = management.state, management.pki
+        sim.submit(sim.desired.spec, annotations={ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"})
+        await sim.until(lambda r: r.view.state.encryption.request == "1" and not r.view.state.encryption.key and r.ready)
+        new = management.pki
+        await sim.operators[-1].kill()
+        management.state, management.pki = old
+        management.version += 1
+        sim.submit(sim.desired.spec, annotations={})
+        sim.model.network.cut.update(("m1", "m2", "m3"))
+        for _ in range(3):  # operators that reach no host take the cluster over
+            sim.start()
+            await asyncio.sleep(60)
+            await sim.operators[-1].kill()
+        sim.model.network.cut.clear()
+        sim.start()
+        await asyncio.sleep(1800)
+        assert [p.reason for p in sim.last.problems if p.cluster] == ["PKIInvalid"]
+        assert on_host(sim) == ("key2", "key1")
+
+        management.pki = new
+        await sim.settled()
+        assert on_host(sim) == ("key2", "key1")
+        assert not sim.last.view.state.from_backup
+
+    simulate(cluster("m1", "m2", "m3"), scenario)
+
+
+def test_an_older_record_that_is_restored_beside_a_running_operator_is_replaced_by_the_newer_one():
+    async def tell(plane):
+        key = ("secrets", NAMESPACE, "demo-state")
+        backup = plane.kube.store.get(key)["data"]
+        await plane.processes[-1].stop()
+        plane.start()
+        plane.submit(specs.spec(1, 2))
+        await plane.until(plane.ready, 1800)
+        newest = plane.record()
+
+        restored = plane.kube.store.get(key) | {"data": backup}
+        plane.kube.store.update(plane.kube.store.kinds["secrets"], key, restored)
+        assert plane.record().fence < newest.fence
+        plane.submit(specs.spec(1, 1))  # w2 leaves, which only the newer record knows
+        await plane.until(plane.ready, 240)
+        await plane.until(lambda: plane.model.machine("w2").owner is None, 600)
+        assert plane.record().fence == newest.fence
+
+    simulate_operator(tell, specs.spec(1, 1), ready=True)

@@ -1,0 +1,139 @@
+"""Scenarios with several edits of one cluster. They record which steps each edit started on which machine."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+
+from sealcluster.api import SealClusterSpec
+from sealcluster.status.report import Report
+from simulator import clock, invariants, specs
+from simulator.simulation import Operator, Simulation, describe
+
+PATIENCE = 7200.0
+NUMBERS = {**{f"m{n}": n for n in range(1, 10)}, **{f"w{n}": 20 + n for n in range(1, 60)}}
+
+
+def rows(*names: str, **more: list[str]) -> list[dict[str, object]]:
+    """Entries of spec.hosts with fixed addresses. m…: control plane, w…: workers."""
+    return [specs.host(n, NUMBERS[n], *more.get(n, ["control-plane" if n.startswith("m") else "worker"])) for n in names]
+
+
+def cluster(*names: str, roles: dict[str, list[str]] | None = None, **more: object) -> SealClusterSpec:
+    """A complete spec with these hosts."""
+    return specs.spec(hosts=rows(*names, **(roles or {})), **more)
+
+
+async def job_runs(sim: Simulation, machine: str, step: str) -> None:
+    """Wait until a job of this step runs on the machine."""
+    for _ in range(100_000):
+        if any(run.key[0] == step for run in sim.model.machine(machine).jobs.running()):
+            return
+        await asyncio.sleep(0.1)
+    raise AssertionError(f"{step} never ran on {machine}")
+
+
+class CheckedSimulation(Simulation):
+    """One cluster in a new model. Every report is checked against the invariants."""
+
+    def __init__(self, seed: int, spec: SealClusterSpec) -> None:
+        super().__init__(seed, spec)
+        self.on_report = self._report
+        self.each: list[Callable[[Report], None]] = []
+        self._seen: dict[tuple[str, str, str, int], int] = {}
+
+    def _report(self, report: Report) -> None:
+        invariants.check(self, report)
+        for observe in self.each:
+            observe(report)
+
+    async def until(self, holds: Callable[[Report], bool], limit: float = PATIENCE, operator: Operator | None = None) -> Report:
+        """Wait for a report that fulfils a condition."""
+        return await super().until(holds, limit, operator)
+
+    async def settled(self, limit: float = PATIENCE) -> Report:
+        """Wait until the newest spec is applied and removed hosts are released."""
+        generation = self.desired.generation
+        return await self.until(lambda r: r.view.generation == generation and r.ready and not r.view.leaving, limit)
+
+    async def apply(self, spec: SealClusterSpec, limit: float = PATIENCE, **more: object) -> Report:
+        """Change the spec and wait until it is applied."""
+        self.work()
+        self.submit(spec, **more)
+        return await self.settled(limit)
+
+    def work(self) -> dict[str, list[str]]:
+        """Steps started since the last call, by machine."""
+        found = defaultdict(list)
+        for key, count in self.model.ledger.starts.items():
+            if count > self._seen.get(key, 0):
+                found[key[0].partition("/")[0]].append(key[1])
+        self._seen = dict(self.model.ledger.starts)
+        return dict(found)
+
+    @property
+    def kube(self):
+        """The actual state of the cluster."""
+        kube = self.model.kube_of(self.state_id())
+        assert kube is not None
+        self.model.control_planes.sync_nodes(kube, self.model.now())
+        return kube
+
+    def nodes(self) -> list[str]:
+        """Names of the Nodes."""
+        return sorted(self.kube.nodes)
+
+    def voters(self) -> list[str]:
+        """Names of etcd's voting members."""
+        return sorted(m.name for m in self.kube.etcd.voters())
+
+    def machine(self, name: str):
+        return self.model.machine(name)
+
+    def inventory(self) -> list[str]:
+        """Names of the hosts in the state record."""
+        return sorted(self.management.history[-1].inventory)
+
+    def clean(self, *names: str) -> list[str]:
+        """Leftovers on hosts that must be clean."""
+        leftovers = []
+        for name in names:
+            machine = self.machine(name)
+            leftovers += [f"{name}: {what}" for what in machine.leftovers()]
+            if machine.owner is not None:
+                leftovers.append(f"{name}: belongs to {machine.owner.cluster_id}")
+        return leftovers
+
+    @property
+    def last(self) -> Report:
+        """The newest report."""
+        return self.operators[-1].last
+
+    def why(self) -> str:
+        """Summary of the newest report."""
+        return describe(self.last)
+
+
+def simulate(
+    spec: SealClusterSpec, scenario: Callable[[CheckedSimulation], Awaitable[None]], seed: int = 1, limit: float = 20 * PATIENCE
+) -> CheckedSimulation:
+    """Run a scenario in a new model, then check the invariants."""
+    created: list[CheckedSimulation] = []
+
+    async def main() -> None:
+        sim = CheckedSimulation(seed, spec)
+        created.append(sim)
+        sim.start()
+        try:
+            await scenario(sim)
+            problems = invariants.violations(sim)
+            assert problems == [], problems
+        finally:
+            await sim.end()
+
+    try:
+        clock.run(main(), limit=limit)
+    except BaseException:
+        if created:
+            print("\n".join(created[0].model.ledger.trace[-80:]))  # noqa: T201 - pytest shows it when a test fails
+        raise
+    return created[0]
