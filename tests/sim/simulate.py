@@ -61,6 +61,14 @@ class CheckedSimulation(Simulation):
         self.submit(spec, **more)
         return await self.settled(limit)
 
+    async def assert_new_operator_is_idle(self) -> None:
+        """Replace the operator, and check that the new one starts no step on any machine."""
+        self.work()
+        await self.operators[-1].kill()
+        self.start()
+        await self.settled()
+        assert self.work() == {}, "a new operator has nothing to do"
+
     def work(self) -> dict[str, list[str]]:
         """Steps started since the last call, by machine."""
         found = defaultdict(list)

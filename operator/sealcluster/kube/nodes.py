@@ -48,12 +48,13 @@ def dns_ready(deployments: Sequence[Mapping[str, Any]]) -> bool:
 
 
 def unsettled_pods(daemon_set: Mapping[str, Any]) -> int:
-    """The outdated pods of a DaemonSet plus its unavailable ones. The sum falls while a rollout goes on."""
+    """The pods of a DaemonSet that its controller has yet to replace, plus its unavailable ones. The sum falls while a rollout goes on."""
     status = daemon_set.get("status") or {}
     desired = int(status.get("desiredNumberScheduled") or 0)
     seen = (status.get("observedGeneration") or 0) >= daemon_set["metadata"].get("generation", 0)
     updated = int(status.get("updatedNumberScheduled") or 0) if seen else 0
-    return max(0, desired - updated) + int(status.get("numberUnavailable") or 0)
+    rolls = ((daemon_set.get("spec") or {}).get("updateStrategy") or {}).get("type") != "OnDelete"
+    return (max(0, desired - updated) if rolls else 0) + int(status.get("numberUnavailable") or 0)
 
 
 def node_patch(node: Mapping[str, Any], labels: Mapping[str, str | None], taints: Sequence[Taint] | None) -> dict[str, Any]:

@@ -135,9 +135,9 @@ class RemoveHosts(Phase):
 
     def _rejoin(self, view: ClusterView, deleted: list[HostView], actions: list[Action], problems: list[Problem]) -> None:
         """Hosts whose Node was deleted: control-plane hosts one at a time, workers as many as may be unavailable."""
-        unavailable_hosts = [h for h in view.hosts.values() if h.spec is not None and (h.leaving or not view.joined(h))]
-        control_plane = [h.name for h in unavailable_hosts if h.is_control_plane]
-        workers = [h.name for h in unavailable_hosts if not h.is_control_plane and not view.failing(h)]
+        not_joined = [h for h in view.hosts.values() if h.spec is not None and (h.leaving or not view.joined(h))]
+        control_plane = [h.name for h in not_joined if h.is_control_plane]
+        workers = [h.name for h in not_joined if not h.is_control_plane and not view.failing(h)]
         for host in deleted:
             refusal = reason_not_to_remove(etcd_state(view), host.name) if host.is_control_plane else ""
             if refusal:

@@ -56,7 +56,7 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
         found += [Drift(host.name, f"{unit}.service is {host.facts.units[unit]}") for unit in stopped_units(view, host)]
         found += [Drift(host.name, f"static pod {name} is missing", LATER) for name in restorable_manifests(view, host)]
         found += [Drift(host.name, f"static pod {name} was edited", KEPT) for name in edited_manifests(view, host)]
-        kept = {f.path for f in _changed_files(view, host)} - {f.path for f in changed_files(view, host)}
+        kept = {f.path for f in _differing_files(view, host)} - {f.path for f in changed_files(view, host)}
         for path, file in sorted(host.facts.files.items()):
             if file.recorded and file.actual != file.recorded:
                 outcome = KEPT if path in kept else REPAIRED
@@ -102,11 +102,11 @@ def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """Encryption keys that are not the cluster's, and rendered files of the root file system that differ from what we wrote. Without those that
     an image's script had changed before: only the script could write them again."""
     files = host.facts.files if host.facts is not None else {}
-    rendered = tuple(f for f in _changed_files(view, host) if files[f.path].recorded == digest_of(f))
+    rendered = tuple(f for f in _differing_files(view, host) if files[f.path].recorded == digest_of(f))
     return (*outdated_encryption(view, host), *rendered)
 
 
-def _changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
+def _differing_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     if host.facts is None or not rootfs_ready(view, host):
         return ()
     prefix = paths.rootfs(view.name) + "/"

@@ -39,6 +39,7 @@ async def looks(sim):
     return sum(sim.model.ledger.calls.values()) - before
 
 
+@pytest.mark.thorough
 def test_a_small_number_of_machines_is_looked_at_every_minute():
     async def scenario(sim):
         assert await looks(sim) >= 2 * 5000 / 65

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from sealcluster.controller.sharing import ALL_SHARDS
 from sim.planes import simulate_operator
 from simulator import specs
@@ -19,6 +21,7 @@ async def move(giver, taker):
     taker.manager.assign(ALL_SHARDS)
 
 
+@pytest.mark.thorough
 def test_a_cluster_that_moves_all_the_time_is_created_without_a_conflict(caplog):
     async def tell(plane):
         giver, taker = plane.processes[-1], plane.start()

@@ -32,6 +32,7 @@ def cordoned(sim):
     return {name for name, node in sim.kube.nodes.items() if node.unschedulable}
 
 
+@pytest.mark.thorough
 def test_a_worker_is_drained_switched_off_and_taken_back():
     async def scenario(sim):
         await sim.settled()

@@ -75,6 +75,7 @@ def keys_on(sim, *names):
     return {key_names(sim.machine(name).files.text(ENCRYPTION_FILE)) for name in names}
 
 
+@pytest.mark.thorough
 @SOURCES
 def test_old_records_take_back_no_setting_and_join_no_released_machine(recovered):
     async def scenario(sim):

@@ -52,11 +52,7 @@ def test_a_version_a_setting_a_task_and_a_reboot_share_one_drain():
         assert boots(sim, *HOSTS) == [2] * 5
         assert [sim.machine(name).files.text(UPDATES) for name in HOSTS] == ["updated\n"] * 5
         assert not any(node.unschedulable for node in sim.kube.nodes.values())
-        sim.work()
-        await sim.operators[-1].kill()
-        sim.start()
-        await sim.settled()
-        assert sim.work() == {}, "a new operator has nothing to do"
+        await sim.assert_new_operator_is_idle()
         await sim.apply(upgraded(cluster(*HOSTS, "w3", rollout=OS_UPDATES)))
         assert seen == [*HOSTS, "w3"], "a host that joins later gets the task too"
 

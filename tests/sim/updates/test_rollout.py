@@ -38,11 +38,7 @@ def test_an_upgrade_visits_one_host_after_another_and_the_api_always_answers():
         assert not any(node.unschedulable for node in sim.kube.nodes.values())
         assert report.view.state.version == report.view.running_version == "v1.35.2"
         assert [sim.machine(name).snapshots[0].version for name in ("m1", "m2", "m3")] == ["v1.34.4"] * 3
-        sim.work()
-        await sim.operators[-1].kill()
-        sim.start()
-        await sim.settled()
-        assert sim.work() == {}, "a new operator has nothing to do"
+        await sim.assert_new_operator_is_idle()
 
     simulate(cluster(*HOSTS, images=images()), scenario)
 
@@ -68,11 +64,7 @@ def test_one_edit_over_several_minors_drains_each_host_once():
         assert (watch.most, watch.silent) == (1, 0)
         assert seen == {"v1.34.4", "v1.35.10", "v1.36.1", "v1.37.3"}
         assert not sim.last.view.state.upgrade_path
-        sim.work()
-        await sim.operators[-1].kill()
-        sim.start()
-        await sim.settled()
-        assert sim.work() == {}, "a new operator has nothing to do"
+        await sim.assert_new_operator_is_idle()
 
     simulate(cluster(*hosts, images=images()), scenario)
 
@@ -103,11 +95,7 @@ def test_changed_configs_and_variables_reach_the_hosts_one_after_another_and_the
         assert [conf(sim, name) for name in HOSTS] == [before] * 5
         watch.stop()
         assert (watch.most, watch.silent) == (1, 0)
-        sim.work()
-        await sim.operators[-1].kill()
-        sim.start()
-        await sim.settled()
-        assert sim.work() == {}, "a new operator has nothing to do"
+        await sim.assert_new_operator_is_idle()
 
     simulate(cluster(*HOSTS, images=images()), scenario)
 

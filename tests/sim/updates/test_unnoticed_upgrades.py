@@ -54,6 +54,7 @@ def started(sim, *kinds):
     return found
 
 
+@pytest.mark.thorough
 def test_all_members_take_the_late_patch_before_the_first_upgrade():
     async def scenario(sim):
         await sim.settled()

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from sealcluster.kube.nodes import LABELS_ANNOTATION, TAINTS_ANNOTATION, Taint, dns_ready, node_facts, node_patch
+from sealcluster.kube.nodes import LABELS_ANNOTATION, TAINTS_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
 
 NOT_READY = {"key": "node.kubernetes.io/not-ready", "effect": "NoExecute", "timeAdded": "2026-01-01T00:00:00Z"}
 CONTROL_PLANE = {"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}
@@ -111,3 +111,9 @@ def test_a_malformed_labels_annotation_is_ignored(annotation: str) -> None:
     broken = node()
     broken["metadata"]["annotations"] = {LABELS_ANNOTATION: annotation}
     assert node_facts(broken).our_labels == frozenset()
+
+
+@pytest.mark.parametrize(("strategy", "unsettled"), [("RollingUpdate", 3), ("OnDelete", 1)])
+def test_outdated_pods_count_only_if_the_controller_replaces_them(strategy, unsettled):
+    status = {"observedGeneration": 2, "desiredNumberScheduled": 5, "updatedNumberScheduled": 3, "numberUnavailable": 1}
+    assert unsettled_pods({"metadata": {"generation": 2}, "spec": {"updateStrategy": {"type": strategy}}, "status": status}) == unsettled

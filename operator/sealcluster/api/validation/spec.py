@@ -95,7 +95,7 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
                 "spec.endpoint.address", f"lies inside spec.network.{name}: choose an unused address in the hosts' own network"
             )
     bound = spec.kubeadm.api_server_flags.get("bind-address", "")
-    if endpoint.address and bound not in ("", "0.0.0.0", "::"):  # nosec B104 - compared only
+    if endpoint.address and bound not in ("", "0.0.0.0", "::"):  # nosec B104  # compared only
         yield FieldError(
             "spec.kubeadm.cluster.apiServer.extraArgs",
             f"with bind-address {bound}, API servers do not answer at spec.endpoint.address: remove one of the two",

@@ -27,7 +27,7 @@ _LOGGING: Defaults = {
     "logging.verbosity": (0,),
 }
 
-_ANY_ADDRESS = "0.0.0.0"  # nosec B104 - a value to recognise
+_ANY_ADDRESS = "0.0.0.0"  # nosec B104  # a value to recognise
 
 KUBELET: Defaults = {
     "address": (_ANY_ADDRESS,),
