@@ -306,6 +306,8 @@ def main() -> int:
     parser.add_argument("--timeline", action="store_true", help="print every step with its times to stderr")
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     options = parser.parse_args()
+    if unknown := set(options.scenarios) - SCENARIOS.keys():
+        parser.error(f"there is no scenario {min(unknown)!r}; choose from {list(SCENARIOS)}")
     rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios]
     if options.output == "json":
         print(json.dumps(rows, indent=1))

@@ -27,6 +27,8 @@ LIMIT = 1200.0
 PASSES = 3
 BETWEEN = 6.0
 """Seconds between two measured reconciliations. The operator writes a status at most every 5 seconds, and that delay must not count."""
+ROUND = 360.0
+"""Seconds in which each of 3,000 idle machines is observed once. They begin together, so a shorter measurement meets all or none."""
 MANY = {"memory_mib": 400, "idle_cpu_percent": 10}
 """Limits for 1,000 clusters."""
 LARGE = {"status_bytes": 1 << 20, "pass_seconds": 40}
@@ -38,7 +40,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--clusters", type=int, default=1000, help="clusters of 1 master and 2 workers")
     parser.add_argument("--hosts", type=int, default=2000, help="machines of the large cluster; 0: skip it")
-    parser.add_argument("--idle", type=float, default=120.0, help="duration of the idle measurement, and of the wait before it, in seconds")
+    parser.add_argument("--idle", type=float, default=ROUND, help="seconds of the idle measurement; a third of that passes before it")
     options = parser.parse_args()
     good = True
     if options.clusters:
@@ -116,7 +118,7 @@ def _operator(home: Path, port: int, clusters: int, idle: float, running: list[s
         time.sleep(2)
     started = time.monotonic() - began
     start_cpu = _cpu(child.pid)
-    time.sleep(idle)  # the first round of observations is not the steady state
+    time.sleep(idle / 3)  # the first round of observations is not the steady state
     api, machines = running[0].pid, running[1].pid
     before = {pid: _cpu(pid) for pid in (child.pid, api, machines)}
     requests, at, most = _requests(server), time.monotonic(), 0
@@ -129,13 +131,13 @@ def _operator(home: Path, port: int, clusters: int, idle: float, running: list[s
         "startup_cpu_seconds": round(start_cpu, 1),
         "idle_cpu_percent": share[child.pid],
         "api_requests_per_minute": round(60 * (_requests(server) - requests) / seconds),
-        "memory_mib": _observer(child.pid),
+        "memory_mib": _resident_mib(child.pid),
         "most_connections_open": most,
         "connections_open": scale_hosts.open_connections(str(home / "wire")),
         "machines_cpu_percent": share[machines],
-        "machines_memory_mib": _observer(machines),
+        "machines_memory_mib": _resident_mib(machines),
         "api_server_cpu_percent": share[api],
-        "api_server_memory_mib": _observer(api),
+        "api_server_memory_mib": _resident_mib(api),
         "load": os.getloadavg()[0],
     }
     if clusters == 1:
@@ -186,7 +188,7 @@ def _cpu(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / TICK
 
 
-def _observer(pid: int) -> int:
+def _resident_mib(pid: int) -> int:
     line = next(row for row in Path(f"/proc/{pid}/status").read_text().splitlines() if row.startswith("VmRSS"))
     return int(line.split()[1]) // 1024
 

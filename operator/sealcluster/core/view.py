@@ -28,6 +28,11 @@ class ClusterView(ObservedCluster):
         """Which hosts differ from the spec."""
         return Updates(self, partial(self.rootfs_digest, self))
 
+    def release(self) -> None:
+        """Drop `updates`, which refers back to this view; it is made again if asked for. An old view would otherwise keep its facts until
+        the next full garbage collection, which is rare in an idle operator."""
+        self.__dict__.pop("updates", None)
+
     def images_for(self, host: HostView) -> tuple[ImageInfo, ...]:
         """The images that this host runs or has to run; empty while unknown, and while the host waits to be updated to the spec's images.
 

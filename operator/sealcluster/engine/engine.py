@@ -84,6 +84,7 @@ class Engine:
         self._polling = Polling(self._observer, self._scheduler, self._background, self._resolver, self._pace)
         self._progress_deadline = ProgressDeadline()
         self._changed = asyncio.Event()
+        self._reported: ClusterView | None = None
         self._until: Callable[[Report], bool] = lambda _report: False
 
     # --- for callers -------------------------------------------------------------------------------------------
@@ -218,6 +219,9 @@ class Engine:
         if report.ready:
             self._polling.settled()
         self._listener(report)
+        if self._reported is not None:
+            self._reported.release()
+        self._reported = view
         if self._until(report):
             return report
         running = dict(self._scheduler.running)
@@ -229,9 +233,14 @@ class Engine:
     def _holds(self, report: Report, running: Mapping[str, Action]) -> bool:
         """True if another pass would decide and report what this one did. `running`: the actions at its end."""
         scheduler, view = self._scheduler, report.view
-        if not report.running or self._changed.is_set() or monotonic() + POLL - view.monotonic > SAME_PLANS:
+        if self._changed.is_set():
             return False
-        return (scheduler.running, scheduler.progress) == (running, report.notes) and still_observed(self._observer, view)
+        if report.running:
+            recent = monotonic() + POLL - view.monotonic <= SAME_PLANS
+        else:
+            idle = report.ready and not running and self._observer.backup_store.found == view.backups
+            recent = idle and self._polling.only_health_since(view.monotonic)
+        return recent and (scheduler.running, scheduler.progress) == (running, report.notes) and still_observed(self._observer, view)
 
     def _report(self, view: ClusterView, plans: dict[str, PhasePlan]) -> Report:
         phases, running = self._planner.phases, self._scheduler.changing

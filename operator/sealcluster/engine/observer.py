@@ -69,9 +69,10 @@ class Observer(Knowledge):
         return self.connections[host]
 
     # --- observing ---------------------------------------------------------------------------------------------
-    async def observe_all(self, skip: frozenset[str] = frozenset()) -> None:
-        """Observe records, all hosts and the cluster's API."""
-        await self.load_records()
+    async def observe_all(self, skip: frozenset[str] = frozenset(), *, records: bool = True) -> None:
+        """Observe all hosts and the cluster's API, and with `records` those too."""
+        if records:
+            await self.load_records()
         names = self.names()
         for gone in self.observations.keys() - set(names):
             del self.observations[gone]

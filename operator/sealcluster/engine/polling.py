@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Mapping
 
 from sealcluster.core.plan import PhasePlan
@@ -26,6 +27,8 @@ REPAIR = 15.0
 """Seconds between observations of hosts that a person may be repairing: refused credentials, failed preflight."""
 FULL_PACE = 500
 """Number of hosts in one process from which idle clusters are observed less often."""
+RECORDS_ROUNDS = 5
+"""Such a cluster's records are read with at least one of this many observations of its hosts."""
 
 
 class Pace:
@@ -64,6 +67,7 @@ class Polling:
         self._pace = pace
         self._active_at = float("-inf")
         self._refreshed_at = float("-inf")
+        self._idle_rounds = 0
 
     def active(self, now: float) -> None:
         """An action was started or is running."""
@@ -76,6 +80,11 @@ class Polling:
     def settling(self, now: float) -> bool:
         """True shortly after the last change, while nodes may still be starting."""
         return now - self._active_at < SETTLING
+
+    def only_health_since(self, moment: float) -> bool:
+        """True if idle clusters are slowed down, and the hosts were not observed again since then. Planning costs more than a look at the
+        health, so what depends on time alone then waits for the next observation of the hosts."""
+        return self._pace.factor() > 1 and self._refreshed_at <= moment
 
     def interval(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> float:
         """Seconds until the next observation, if nothing happens before."""
@@ -102,7 +111,10 @@ class Polling:
         if report.ready and now - self._refreshed_at < RESYNC * self._pace.factor():
             await self._observer.observe_cluster()  # nothing else is going on that could wait for this
             return
-        if report.ready or (due and self._scheduler.idle and not self.settling(now)):
+        if report.ready:
+            await self.refresh(records=self._records_due(view))
+            return
+        if due and self._scheduler.idle and not self.settling(now):
             await self.refresh()
             return
         if view.problems:
@@ -116,11 +128,17 @@ class Polling:
         if view.initialized:
             self._background.observe_cluster()
 
-    async def refresh(self) -> None:
-        """Observe everything. Hosts with a running action follow later."""
+    def _records_due(self, view: ClusterView) -> bool:
+        """Reading an idle cluster's records takes eight requests. Slowed clusters take turns, so that they do not all ask at once."""
+        self._idle_rounds += 1
+        rounds = min(int(self._pace.factor()), RECORDS_ROUNDS)
+        return (self._idle_rounds + zlib.crc32(f"{view.namespace}/{view.name}".encode())) % rounds == 0
+
+    async def refresh(self, *, records: bool = True) -> None:
+        """Observe everything, or all but the records. Hosts with a running action follow later."""
         busy = self._scheduler.hosts
         self._refreshed_at = monotonic()
-        await self._observer.observe_all(skip=busy)
+        await self._observer.observe_all(skip=busy, records=records)
         self._observer.stale |= busy - {""}
         self._resolver.forget_others()
 

@@ -99,9 +99,36 @@ def test_the_clusters_of_an_operator_share_one_pace(monkeypatch):
 def test_an_idle_cluster_keeps_only_its_last_view():
     async def scenario(sim):
         await asyncio.sleep(600)
+        gc.disable()  # a full collection is rare in an idle operator
         views = [weakref.ref(report.view) for report in sim.operators[-1].reports[-3:]]
         sim.operators[-1].reports.clear()
-        gc.collect()
-        assert [view() is not None for view in views] == [False, False, True]
+        alive = [view() is not None for view in views]
+        gc.enable()
+        assert alive == [False, False, True]
 
     simulate(scenario)
+
+
+def test_a_slowed_cluster_is_planned_only_after_a_look_at_its_hosts_or_a_change_of_its_health():
+    async def scenario(sim):
+        await asyncio.sleep(1000)
+        reports = sim.operators[-1].reports
+        before = len(reports)
+        await asyncio.sleep(3000)
+        assert 3000 / 700 <= len(reports) - before <= 3000 / (10 * polling.RESYNC) + 1
+        await sim.until(lambda _: True, 700)  # the hosts were just observed, and are next in 600 s
+        sim.workloads.failing = True
+        await sim.until(lambda r: not r.ready, 10 * polling.HEALTH + 5)
+
+    simulate(scenario, others=5000 - 2)
+
+
+@pytest.mark.parametrize(("others", "rounds"), [(0, 1), (5000 - 2, polling.RECORDS_ROUNDS)])
+def test_a_deleted_kubeconfig_comes_back_when_the_records_are_read(others, rounds):
+    async def scenario(sim):
+        await asyncio.sleep(1000)
+        sim.management.kubeconfig = None
+        await asyncio.sleep(rounds * (polling.RESYNC + polling.HEALTH) * sim.pace.factor())
+        assert sim.management.kubeconfig is not None
+
+    simulate(scenario, others)
