@@ -14,7 +14,7 @@ from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import outdated_encryption
 from sealcluster.rules.etcd_restore import must_resume
-from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries
+from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 from sealcluster.rules.names import digest_of
 from sealcluster.rules.rootfs_files import rootfs_files
 
@@ -61,10 +61,22 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
             if file.recorded and file.actual != file.recorded:
                 outcome = KEPT if path in kept else REPAIRED
                 found.append(Drift(host.name, f"{path} is {'missing' if file.actual is None else 'changed'}", outcome))
-        block = hosts_block(hosts_entries(view, host)) if entries_known(view, host) else ""
-        if block and (host.facts.hosts_block != block or host.facts.hosts_overridden) and host.done(HOSTS_JOB, digest(block)):
+        if _hosts_file_changed(view, host):
             found.append(Drift(host.name, "our entries in /etc/hosts are changed"))
     return tuple(each._replace(outcome=KEPT) for each in found) if view.adopted else tuple(found)
+
+
+def _hosts_file_changed(view: ClusterView, host: HostView) -> bool:
+    """True if the desired entries were written, and differ now."""
+    entries = hosts_entries(view, host) if entries_known(view, host) else ()
+    if host.facts is None or not entries or hosts_file_written(view, host):
+        return False
+    if host.done(HOSTS_JOB, digest(hosts_block(entries))):
+        return True
+    # A join points the API's name to the host's own load balancer or API server. The journal then still has the entries from before.
+    domain = str(view.spec.endpoint.domain)
+    through = (tuple((h.node_ip if name == domain else address, name) for address, name in entries) for h in view.joined_control_plane)
+    return any(host.done(HOSTS_JOB, digest(block)) and block != host.facts.hosts_block for block in map(hosts_block, through))
 
 
 def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
