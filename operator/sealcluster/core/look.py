@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.paths import API_SERVER_MANIFEST
 
 COMPONENTS = {"kube-apiserver": "apiServer", "kube-controller-manager": "controllerManager", "kube-scheduler": "scheduler"}
 """Static pods beside etcd, and their sections in kubeadm's configuration."""
@@ -73,4 +74,4 @@ class Look:
     @property
     def is_control_plane(self) -> bool:
         """True if the host runs an API server. Labels of Nodes may say anything."""
-        return "kube-apiserver.yaml" in self.facts.manifests
+        return API_SERVER_MANIFEST in self.facts.manifests

@@ -22,7 +22,8 @@ PROXY_STALL_SECONDS = 30.0
 
 
 async def drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
-    """One round of at most DRAIN_ROUND seconds. It names what blocks it; after spec.rollout.drain.timeout a person is asked."""
+    """After kube-proxy's rollout, one round of at most DRAIN_ROUND seconds. It names what blocks it; after
+    spec.rollout.drain.timeout a person is asked."""
     node = view.node(host)
     if node is not None and node.ready:
         await _await_proxies(context, view)

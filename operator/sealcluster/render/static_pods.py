@@ -16,12 +16,12 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from sealcluster.core.ops import File
+from sealcluster.core.paths import MANIFESTS
 from sealcluster.render.yaml_writer import scalar
 
 if TYPE_CHECKING:
     from jinja2 import Template
 
-MANIFESTS = "/etc/kubernetes/manifests"
 LVSCARE_NAME = "kube-sealos-lvscare"
 HAPROXY_NAME = "kube-sealcluster-haproxy"
 HAPROXY_CONFIG = "/etc/kubernetes/sealcluster-haproxy.cfg"

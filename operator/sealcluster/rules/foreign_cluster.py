@@ -15,6 +15,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.key_files import OWN_FILES
 from sealcluster.core.look import COMPONENTS, ForeignNode, Look
+from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.renewal import SHARE
 from sealcluster.render.foreign_cluster import flags_of, hand_edit, missing_edits, section, settings, stored
 from sealcluster.render.kubeadm.inputs import OLDEST_MINOR, FieldError
@@ -49,7 +50,7 @@ class ForeignCluster:
     @property
     def version(self) -> str:
         """Kubernetes version of the first host's API server."""
-        return _version(self.first.facts.pod_images.get("kube-apiserver.yaml", ""))
+        return _version(self.first.facts.pod_images.get(API_SERVER_MANIFEST, ""))
 
     def settings(self) -> dict[str, Any]:
         """The parts of its spec that do not concern single hosts. Only for a cluster without blocking `checks`."""
