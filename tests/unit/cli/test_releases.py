@@ -24,6 +24,7 @@ DIGESTS = {
     "0.1": "f14df5826c304187b2d2ffe820d157475f21f90be9b82bdd6d6c23eeae5ce34d",
     "c2999e60": "87983d95b3fd4633227f62a4de6cfa1cfc09ee60efeb287be64c894fba4e5ed1",
     "0dbad1e2": "0f21ba539b4d835a8251e0c723f5fc28325840ecdc9487783980475ca106a867",
+    "d2ce2c08": "949e2135c1512d43c0070e2f9c7d4a0962778966626cc5fb1473a733ceed1933",
 }
 """Never change one. If a release's file makes a test fail, users of that release have the same file."""
 RELEASES = sorted(path.parent for path in GOLDEN.glob("*/interface.txt"))
