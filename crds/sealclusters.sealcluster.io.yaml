@@ -56,7 +56,7 @@ spec:
                       - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
                         message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
                     ref:
-                      description: 'Reference of the image: the built-in kubernetes:vX.Y.Z or flannel:vX.Y.Z, registry/repository:tag,
+                      description: 'Reference of the image: a built-in name such as kubernetes:vX.Y.Z, registry/repository:tag,
                         registry/repository@sha256:…, oci-archive:FILE or docker-archive:FILE. The operator reads files only
                         from its own archive directory.'
                       maxLength: 1024
@@ -1502,6 +1502,38 @@ spec:
                 x-kubernetes-list-type: atomic
                 description: When phases ran on the hosts, the oldest first. Keeps the last runs of each phase on each host.
                   For display.
+              newerRecipes:
+                items:
+                  description: Newer recipe of a built-in image. Nothing changes until the image's entry in spec.images asks
+                    for it.
+                  properties:
+                    image:
+                      description: Name of the image in spec.images.
+                      maxLength: 253
+                      type: string
+                    recipe:
+                      description: The newest revision. Setting recipe of the image to this value updates the hosts.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    mends:
+                      description: Faults of the cluster's recipe that this one does not have, those of the newest revision
+                        first.
+                      items:
+                        maxLength: 256
+                        type: string
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - image
+                  - mends
+                  - recipe
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+                description: Built-in images for which this SealCluster has a recipe that mends something.
               takeOver:
                 maxLength: 256
                 type: string

@@ -48,7 +48,9 @@ def measure(command: list[str]) -> Cost:
 def addresses(ref: str, mirror: str, state: Path) -> list[str]:
     """Returns the URLs of all files and blobs that the build downloads."""
     shown = subprocess.check_output([PROGRAM, "image", "inspect", ref, "--mirror", mirror, "--state", state, "-o", "json"])
-    found = [f"{mirror}/{address}" for download in load_recipe().downloads(ref, "amd64") for address in (download.url, download.checksum)]
+    found = [
+        f"{mirror}/{address}" for download in load_recipe(ref=ref).downloads(ref, "amd64") for address in (download.url, download.checksum)
+    ]
     blobs = {}
     for item in json.loads(shown)["images"][0]["builtFrom"]:
         image = parse_reference(item["source"]) if ":" in item["source"] else None

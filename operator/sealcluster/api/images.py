@@ -6,12 +6,15 @@ from typing import Annotated, ClassVar
 from pydantic import Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
+from sealcluster.api.built_in import NAMES, forms
 from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef
 from sealcluster.api.scalars import DnsLabel, Env
 
 ImageName = DnsLabel
 """Name of an entry of spec.images."""
+
+_BUILT_IN = tuple(f"{name}:v" for name in NAMES)
 
 IMAGE_REF_PATTERN = (
     r"^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?"
@@ -35,9 +38,9 @@ class ClusterImage(ApiModel):
 
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
-            cel="!has(self.recipe) || self.ref.startsWith('kubernetes:v') || self.ref.startsWith('flannel:v')",
-            holds=lambda image: image.recipe is None or image.ref.startswith(("kubernetes:v", "flannel:v")),
-            message="recipe is only for the built-in images kubernetes:vX.Y.Z and flannel:vX.Y.Z",
+            cel=" || ".join(["!has(self.recipe)", *(f"self.ref.startsWith('{prefix}')" for prefix in _BUILT_IN)]),
+            holds=lambda image: image.recipe is None or image.ref.startswith(_BUILT_IN),
+            message=f"recipe is only for the built-in images {forms('and')}",
         ),
     )
 
@@ -45,7 +48,7 @@ class ClusterImage(ApiModel):
     """Name of the image in this SealCluster. spec.configs and the status refer to it."""
 
     ref: ImageRef
-    """Reference of the image: the built-in kubernetes:vX.Y.Z or flannel:vX.Y.Z, registry/repository:tag, registry/repository@sha256:…,
+    """Reference of the image: a built-in name such as kubernetes:vX.Y.Z, registry/repository:tag, registry/repository@sha256:…,
     oci-archive:FILE or docker-archive:FILE. The operator reads files only from its own archive directory."""
 
     recipe: Annotated[int, Field(ge=1, le=999999)] | None = None

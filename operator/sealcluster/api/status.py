@@ -20,6 +20,7 @@ MAX_PLAN_STEPS = 50
 MAX_HOST_STATUSES = 4000
 """Twice the limit of spec.hosts, because all hosts may be replaced at once."""
 
+MAX_MENDS = 16
 MAX_SNAPSHOTS = 50
 """Snapshots of etcd in the status, the newest first."""
 MAX_BACKUPS = 30
@@ -262,6 +263,19 @@ class RolloutStatus(StatusModel):
     """Estimate from the steps that are finished. Absent if there are none yet."""
 
 
+class NewerRecipe(StatusModel):
+    """Newer recipe of a built-in image. Nothing changes until the image's entry in spec.images asks for it."""
+
+    image: Name
+    """Name of the image in spec.images."""
+
+    recipe: Count
+    """The newest revision. Setting recipe of the image to this value updates the hosts."""
+
+    mends: Annotated[tuple[Short, ...], Field(max_length=MAX_MENDS, json_schema_extra={"x-kubernetes-list-type": "atomic"})]
+    """Faults of the cluster's recipe that this one does not have, those of the newest revision first."""
+
+
 class Failure(StatusModel):
     """Details of a failed step."""
 
@@ -425,6 +439,11 @@ class SealClusterStatus(StatusModel):
         Annotated[tuple[PhaseRun, ...], Field(max_length=MAX_TIMELINE, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None
     ) = None
     """When phases ran on the hosts, the oldest first. Keeps the last runs of each phase on each host. For display."""
+
+    newer_recipes: (
+        Annotated[tuple[NewerRecipe, ...], Field(max_length=64, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None
+    ) = None
+    """Built-in images for which this SealCluster has a recipe that mends something."""
 
     take_over: Short | None = None
     """Value for the annotation sealcluster.io/take-over. Present only while the hosts have seen newer records or another manager."""

@@ -11,6 +11,7 @@ from typing import TypeVar
 import typer
 
 from sealcluster.api import Reason
+from sealcluster.api.built_in import forms
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import network_settings
@@ -31,7 +32,7 @@ from sealcluster.images.assembly import export
 from sealcluster.images.assembly.export import Images, Saved
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.check import check_sources
-from sealcluster.images.builtin.recipe import load_recipe
+from sealcluster.images.builtin.recipe import revision_up_to
 from sealcluster.images.errors import ImageAuthFailed
 from sealcluster.images.reference import RegistryReference, parse_reference
 from sealcluster.images.service import ImageService
@@ -64,7 +65,7 @@ class ImageWork:
             self._save(source, target, lambda _, shop: export.collect(shop, source, self.architectures, self.recipe))
             return
         if not directory.is_dir():
-            raise _invalid(f"building {source}: there is no such directory", "name a directory, kubernetes:vX.Y.Z or flannel:vX.Y.Z")
+            raise _invalid(f"building {source}: there is no such directory", f"name a directory, {forms('or')}")
         name = tag or image_name(directory.resolve().name)
         parse_reference(name)
         archive = file or Path(f"{image_name(name)}.tar")
@@ -101,7 +102,8 @@ class ImageWork:
 
         async def work(service: ImageService, shop: Workshop) -> list[ImageInfo]:
             wanted = self.architectures or ARCHITECTURES[:1]
-            return [await service.resolve(image_name(ref), ref, arch, shop.auth, _report, origin=Origin(self.recipe)) for arch in wanted]
+            origin = Origin(revision_up_to(self.recipe, ref) if is_built_in(ref) else 0)
+            return [await service.resolve(image_name(ref), ref, arch, shop.auth, _report, origin=origin) for arch in wanted]
 
         documents = [output.document(info) for info in self._run(ref, work)]
         if self.format is Format.TEXT:
@@ -133,9 +135,8 @@ class ImageWork:
         """Checks all sources, and exits with a code that tells the result."""
         for ref in refs:
             if not is_built_in(ref):
-                raise _invalid(f"checking {ref}: it is not a built-in image", "name kubernetes:vX.Y.Z or flannel:vX.Y.Z")
-        recipe = load_recipe(self.recipe)
-        findings = self._run("sources", lambda _, shop: check_sources(shop, recipe, refs, self.architectures or ARCHITECTURES))
+                raise _invalid(f"checking {ref}: it is not a built-in image", f"name {forms('or')}")
+        findings = self._run("sources", lambda _, shop: check_sources(shop, self.recipe, refs, self.architectures or ARCHITECTURES))
         if self.format is Format.TEXT:
             show(output.findings(findings))
         else:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 
+from sealcluster.api.built_in import NAMES
 from sealcluster.core.images import ImageInfo
 
 KUBERNETES = "kubernetes"
@@ -18,7 +19,7 @@ RECIPE = "sealcluster.io/recipe"
 BUILT_FROM = "built-from.json"
 """File at the root of an image that lists its inputs."""
 
-_BUILT_IN = re.compile(r"^(kubernetes|flannel)(:[^/@]*)?$")
+_BUILT_IN = re.compile(rf"^({'|'.join(NAMES)})(:[^/@]*)?$")
 
 
 def is_built_in(ref: str) -> bool:

@@ -26,7 +26,10 @@ _TEXTS = {"str", "timestamp", "value", "merge"}
 _TEXT_FIELDS = {"data", "stringData", "binaryData", "command", "passwd", "pkPasswd"}
 """Fields of Secrets, ConfigMaps and Clusterfiles that hold nothing but text."""
 _FLAG_FIELDS = {"extraargs", "kubeletextraargs"}
-"""Flags in kubeadm documents, in lower case. They reach a command line, so `1.10` and `on` must stay as typed."""
+"""Flags in kubeadm documents, in lower case. They reach a command line, so a number such as `1.10` must stay as typed.
+
+`no` and `off` are booleans here too, as for kubectl: no component starts with `--profiling=no`.
+"""
 _OCTAL_OR_BASE_60 = re.compile(r"[-+]?0[0-9_]+|.*:.*")
 _INVISIBLE = re.compile("[\u00a0\u2007\u200b-\u200f\u202f\u2060\u3000\ufeff]")
 _RETYPE = "it has a no-break space or another invisible character: type the line again"
@@ -187,7 +190,8 @@ def _scalar(node: yaml.ScalarNode, kind: str, field: str) -> Any:
     if kind in _TEXTS or field in _TEXT_FIELDS:
         return text
     value = _converted(node, kind)
-    if field and str(value).lower() != text.lower():
+    is_altered_number = kind != "bool" and str(value).lower() != text.lower()
+    if field and is_altered_number:
         return text
     return value
 

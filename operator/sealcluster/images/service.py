@@ -188,7 +188,7 @@ class ImageService:
         if bundles.named(bundled, ref):
             return {number: image.image for number, image in bundles.patches(bundled, ref).items()}
         if is_built_in(ref):
-            return await releases.earlier_patches(self._sources, load_recipe(), ref)
+            return await releases.earlier_patches(self._sources, load_recipe(ref=ref), ref)
         tags = await self._registry().tags(reference, credentials_for(auth.auths, reference))
         return {number: str(replace(reference, tag=tag, digest="")) for number, tag in newest_patches(reference.tag, tags).items()}
 

@@ -41,6 +41,7 @@ from sealcluster.rules.clusterfile import clusterfile
 from sealcluster.rules.rollout_gate import plan_digest
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
+from sealcluster.status.newer_recipes import newer_recipes
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
 from sealcluster.status.timeline import advance
@@ -77,6 +78,7 @@ def make_status(
         plan=_plan(report),
         rollout=_rollout(report),
         timeline=advance(before.timeline, report.running.values(), len(view.hosts), now),
+        newer_recipes=newer_recipes(view) or None,
         take_over=(view.hold.take_over or None) if view.hold is not None else None,
         last_failure=_last_failure(report, before.last_failure, keep=keep_failure),
         certificates=_certificates(report),

@@ -13,8 +13,10 @@ from labkit.built_in import assert_pods_connected, mirror_of
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
 from labkit.product import LAB_KUBEADM, journal
+from labkit.recipes import recipe_files
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES, NEWER
+from sealcluster.images.builtin.recipe import revisions
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]  # newer versions may have to be built first
 
@@ -98,11 +100,10 @@ def test_an_archive_is_enough_where_no_mirror_is(installed, site, tmp_path):
 def with_a_newer_recipe(folder):
     """Copies the package, and adds a recipe whose init script leaves a mark. Returns the folder for PYTHONPATH."""
     package = Path(shutil.copytree(Path(sealcluster.__file__).parent, folder / "sealcluster"))
-    newest = max((package / "images/builtin/recipes").glob("r*"), key=lambda path: int(path.name[1:]))
-    newer = Path(shutil.copytree(newest, newest.with_name(f"r{int(newest.name[1:]) + 1}")))
-    with (newer / "kubernetes/scripts/init.sh").open("a") as script:
-        script.write("touch /etc/newer-recipe\n")
-    ask = "from sealcluster.images.builtin.recipe import load_recipe; print(load_recipe().folder)"
+    newer = package / f"images/builtin/recipes/kubernetes/r{revisions()[-1] + 1}/scripts/init.sh"
+    newer.parent.mkdir(parents=True)
+    newer.write_text(recipe_files("kubernetes")["scripts/init.sh"].read_text() + "touch /etc/newer-recipe\n")
+    ask = "from sealcluster.images.builtin.recipe import load_recipe; print(load_recipe().paths['scripts/init.sh'])"
     shown = subprocess.run([sys.executable, "-c", ask], env={"PYTHONPATH": str(folder)}, capture_output=True, text=True, check=True)
     assert shown.stdout.strip() == str(newer)
     return folder

@@ -1,12 +1,11 @@
 """Jobs reach the cluster directly on a host with a proxy, if the image has listed the cluster's names."""
 
 from dataclasses import replace
-from pathlib import Path
 
-import sealcluster
+from labkit.recipes import recipe_files
 from sshkit.ops import done
 
-SNIPPET = Path(sealcluster.__file__).parent / "images/builtin/recipes/r2/kubernetes/etc/no-proxy.sh"
+SNIPPET = recipe_files("kubernetes")["etc/no-proxy.sh"]
 
 
 async def test_the_names_of_the_cluster_are_added_to_no_proxy(m1):

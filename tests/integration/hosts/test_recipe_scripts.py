@@ -2,25 +2,25 @@
 
 import shlex
 import shutil
-from pathlib import Path
 
 import pytest
 import yaml
 
-import sealcluster
 from labkit.cleanliness import Intended, assert_clean, picture
+from labkit.recipes import copy_recipe, recipe_files
 from sealcluster.render.gotemplate.template import render
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
-IMAGE = Path(sealcluster.__file__).parent / "images/builtin/recipes/r2/kubernetes"
-SETTINGS = yaml.safe_load((IMAGE / "image.yaml").read_text())
+SETTINGS = yaml.safe_load(recipe_files("kubernetes")["image.yaml"].read_text())
 ROOT = "/var/tmp/rootfs"
 
 CONTAINERD = """#!/usr/bin/python3
 import os, signal, socket, sys
 if sys.argv[1:] == ["--version"]:
     sys.exit(print("containerd github.com/containerd/containerd/v2 v2.3.7"))
+if sys.argv[3:] == ["config", "dump"]:
+    sys.exit(print(open(sys.argv[2]).read()))
 socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", os.environ["NOTIFY_SOCKET"])
 signal.pause()
 """
@@ -50,7 +50,7 @@ class Host:
         self.root = machine.rootfs / ROOT.lstrip("/")
         self.env = {**SETTINGS["env"], "sandboxImage": "pause:3.10.1", "SEALOS_SYS_RUN_MODE": "master"}
         shutil.rmtree(self.root, ignore_errors=True)
-        shutil.copytree(IMAGE, self.root)
+        copy_recipe("kubernetes", self.root)
         for template in self.root.rglob("*.tmpl"):
             template.with_suffix("").write_text(render(template.read_text(), self.env, name=template.name))
         for path, text in {**dict.fromkeys(PROGRAMS, "#!/bin/sh\n"), "cri/bin/containerd": CONTAINERD}.items():

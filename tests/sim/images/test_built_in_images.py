@@ -2,7 +2,11 @@
 
 from dataclasses import replace
 
+from sealcluster.api import SealClusterStatus
+from sealcluster.cli.output import plan_table, status_tree
+from sealcluster.images.builtin.recipe import revisions
 from sealcluster.rules.environment import application_env, host_env
+from sealcluster.status.builder import status_of
 from sim.simulate import cluster, simulate
 from simulator.model.catalog import HAPROXY, rootfs
 from simulator.model.images import CNI
@@ -50,6 +54,26 @@ def test_a_newer_operator_adds_a_host_and_touches_no_other_until_the_spec_asks_f
         assert (record(sim).recipe, sim.work()) == (2, {})
 
     simulate(cluster("m1", "w1", images=images()), scenario)
+
+
+def test_status_and_plan_say_what_a_newer_recipe_mends_until_the_spec_asks_for_it():
+    newest = revisions()[-1]
+
+    def texts(report):
+        status = status_of(report, SealClusterStatus())
+        return ["\n".join(lines) for lines in (status_tree.lines(status_tree.StatusView("demo", status)), plan_table.lines(report))]
+
+    async def scenario(sim):
+        report = await sim.settled()
+        (newer,) = plan_table.document(report)["newerRecipes"]
+        assert (newer["image"], newer["recipe"], report.ready, plan_table.steps(report)) == ("kubernetes", newest, True, [])
+        for text in texts(report):
+            assert "cannot signal each other" in text
+            assert f"set `recipe: {newest}`" in text
+        await sim.apply(cluster("m1", images=images(recipe=newest)))
+        assert not any("recipe" in text for text in texts(await sim.settled()))
+
+    simulate(cluster("m1", images=images()), scenario)
 
 
 def test_an_upgrade_over_two_minors_builds_the_step_between_with_the_same_recipe():

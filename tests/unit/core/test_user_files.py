@@ -45,10 +45,16 @@ def test_data_that_is_null_is_absent():
     assert user_yaml.load("data: null\ncommand: ~\nextraArgs:") == [{"data": None, "command": None, "extraArgs": None}]
 
 
-def test_flags_stay_as_typed_wherever_a_conversion_would_change_them():
-    (found,) = user_yaml.load("extraArgs: {a: 1.10, b: on, c: 0644, d: 2, e: false}\nExtraArgs: [{value: 1.20}]")
+@pytest.mark.parametrize(("typed", "value"), [("no", False), ("Off", False), ("YES", True), ("on", True), ("'no'", "no")])
+def test_yes_and_no_in_flags_are_booleans_as_for_kubectl(typed, value):
+    (found,) = user_yaml.load(f"extraArgs: {{profiling: {typed}}}\nkubeletExtraArgs: [{{name: a, value: {typed}}}]")
+    assert found == {"extraArgs": {"profiling": value}, "kubeletExtraArgs": [{"name": "a", "value": value}]}
+
+
+def test_numbers_in_flags_stay_as_typed_wherever_a_conversion_would_change_them():
+    (found,) = user_yaml.load("extraArgs: {a: 1.10, b: 0x1f, c: 0644, d: 2, e: false}\nExtraArgs: [{value: 1.20}]")
     assert found == {
-        "extraArgs": {"a": "1.10", "b": "on", "c": "0644", "d": 2, "e": False},
+        "extraArgs": {"a": "1.10", "b": "0x1f", "c": "0644", "d": 2, "e": False},
         "ExtraArgs": [{"value": "1.20"}],
     }
 

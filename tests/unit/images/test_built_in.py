@@ -122,15 +122,15 @@ async def test_the_digest_depends_neither_on_the_mirror_nor_on_the_store(mirrore
 
 async def test_the_bytes_of_an_image_never_change(mirrored: ImageSettings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Running clusters have recorded digests. If this fails, an operator with an empty store can no longer serve them."""
-    folder = tmp_path / "recipes/r1"
-    (folder / "kubernetes/scripts").mkdir(parents=True)
-    (folder / "kubernetes/scripts/init.sh").write_text("true\n")
-    (folder / "kubernetes/image.yaml").write_text("labels: {sealos.io.type: rootfs, sealos.io.version: v1beta1}\nenv: {b: x, a: y}\n")
+    folder = tmp_path / "recipes/kubernetes/r1"
+    (folder / "scripts").mkdir(parents=True)
+    (folder / "scripts/init.sh").write_text("true\n")
+    (folder / "image.yaml").write_text("labels: {sealos.io.type: rootfs, sealos.io.version: v1beta1}\nenv: {b: x, a: y}\n")
     (folder / "sources.yaml").write_text(
         "kubernetes: {oldest: 1.24.0, containers: {}, files: [{name: kubelet, version: '{release}', checksum: kubelet.sha256, "
         "url: 'dl.k8s.io/release/v{version}/bin/linux/{arch}/kubelet', path: bin/kubelet}]}"
     )
-    monkeypatch.setattr(recipe, "RECIPES", folder.parent)
+    monkeypatch.setattr(recipe, "RECIPES", tmp_path / "recipes")
     assert (await build(mirrored)).digest == "sha256:ad4ae7b6a7e1236d281280cb4c6dbe919d193a4093c203d43cb71c7a44a69a90"
 
 
@@ -139,8 +139,9 @@ async def test_an_empty_store_and_a_newer_recipe_give_the_recorded_image(
 ) -> None:
     first = await build(mirrored)
     recipes = shutil.copytree(recipe.RECIPES, tmp_path / "recipes")
-    newer = shutil.copytree(recipes / f"r{recipe_of(first)}", recipes / f"r{recipe_of(first) + 1}")
-    (newer / "kubernetes/scripts/init.sh").write_text("echo newer\n")
+    newer = recipes / f"kubernetes/r{recipe_of(first) + 1}"
+    (newer / "scripts").mkdir(parents=True)
+    (newer / "scripts/init.sh").write_text("echo newer\n")
     monkeypatch.setattr(recipe, "RECIPES", recipes)
     upstream.add_container(HAPROXY, {"rebuilt": "on a newer base"})
     assert await rebuild(mirrored, first) == first
@@ -167,7 +168,7 @@ async def test_a_recorded_container_image_that_is_gone_is_named(upstream: Upstre
 
 
 async def test_a_recipe_of_a_later_release_is_named(mirrored: ImageSettings) -> None:
-    with pytest.raises(UnsupportedImage, match="recipe 99 of the built-in images: the newest recipe of this SealCluster is"):
+    with pytest.raises(UnsupportedImage, match="recipe 99 of the built-in image kubernetes: the newest recipe of this SealCluster is"):
         await build(mirrored, origin=Origin(99))
 
 
@@ -297,7 +298,7 @@ async def test_steps_of_an_upgrade_are_the_newest_patches_with_a_runtime_that_fi
         steps = await service.newest_patches("kubernetes:v1.35.2", ANONYMOUS)
     assert steps == {"v1.29": "kubernetes:v1.29.14", "v1.33": "kubernetes:v1.33.6", "v1.34": KUBERNETES}
     versions = {item.name: item.version for item in inputs_of(await build(mirrored, steps["v1.29"]))}
-    assert (versions["containerd"], versions["crictl"]) == ("1.7.32", "1.29.0")
+    assert (versions["containerd"], versions["crictl"]) == ("1.7.34", "1.29.0")
 
 
 def test_a_release_after_ours_needs_nothing_that_may_not_exist_yet() -> None:

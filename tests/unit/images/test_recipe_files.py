@@ -8,23 +8,25 @@ import pytest
 import yaml
 from hatchling.builders.wheel import WheelBuilder
 
-import sealcluster
 from labkit.manifests import ROOT
+from labkit.recipes import copy_recipe, recipe_files
 from labkit.tools import SHELLCHECK
+from sealcluster.api.built_in import NAMES, RECIPES
+from sealcluster.images.builtin.recipe import revisions
 from sealcluster.images.cluster_image import SCRIPTS
 from sealcluster.render.gotemplate.template import render
 
-RECIPES = Path(sealcluster.__file__).parent / "images/builtin/recipes"
-KUBERNETES, FLANNEL = RECIPES / "r2/kubernetes", RECIPES / "r2/flannel"
+KUBERNETES, FLANNEL = recipe_files("kubernetes"), recipe_files("flannel")
 
 
-def rendered(image: Path, path: str, **env: str) -> str:
-    defaults = yaml.safe_load((image / "image.yaml").read_text())["env"]
-    return render((image / path).read_text(), defaults | env, name=path)
+def rendered(image: dict[str, Path], path: str, **env: str) -> str:
+    defaults = yaml.safe_load(image["image.yaml"].read_text())["env"]
+    return render(image[path].read_text(), defaults | env, name=path)
 
 
-def test_scripts_pass_shellcheck():
-    scripts = sorted(RECIPES.rglob("*.sh"))
+def test_scripts_pass_shellcheck(tmp_path):
+    """Released revisions cannot change, so only the newest ones are checked."""
+    scripts = [script for name in NAMES for script in copy_recipe(name, tmp_path / name).rglob("*.sh")]
     assert scripts
     done = subprocess.run([SHELLCHECK, "-x", "-P", "SCRIPTDIR", *scripts], capture_output=True, text=True, check=False)
     assert (done.stdout, done.returncode) == ("", 0)
@@ -37,14 +39,28 @@ def test_every_file_is_in_the_wheel():
     assert files <= wheel
 
 
+@pytest.mark.parametrize("name", NAMES)
+def test_a_revision_has_only_the_files_that_differ_from_the_one_before(name):
+    assert revisions(name) == list(range(1, len(revisions(name)) + 1))
+    for revision in revisions(name)[1:]:
+        before, now = recipe_files(name, revision - 1), recipe_files(name, revision)
+        own = {path: file for path, file in now.items() if file != before.get(path)}
+        assert own
+        assert [path for path in own.keys() & before.keys() if own[path].read_bytes() == before[path].read_bytes()] == []
+
+
+def test_pods_may_open_many_files():
+    assert "\nLimitNOFILE=1048576\n" in KUBERNETES["etc/containerd.service"].read_text()
+
+
 def test_labels_name_scripts_that_exist():
-    labels = yaml.safe_load((KUBERNETES / "image.yaml").read_text())["labels"]
+    labels = yaml.safe_load(KUBERNETES["image.yaml"].read_text())["labels"]
     named = {word for name in SCRIPTS for word in labels.get(name, "").split() if word.endswith(".sh")}
     assert len(named) == 7
-    assert named <= {path.name for path in (KUBERNETES / "scripts").iterdir()}
+    assert named <= {path.removeprefix("scripts/") for path in KUBERNETES}
 
 
-@pytest.mark.parametrize("template", sorted(path.name for path in KUBERNETES.glob("etc/*.tmpl")))
+@pytest.mark.parametrize("template", [file.name for file in KUBERNETES.values() if file.match("etc/*.tmpl")])
 def test_every_variable_of_a_template_has_a_default(template):
     assert "<no value>" not in rendered(KUBERNETES, f"etc/{template}", sandboxImage="pause:3.10.1")
 
@@ -78,6 +94,6 @@ def test_flannel_uses_the_pod_subnet_and_the_interface_of_the_node_address():
     ],
 )
 def test_the_cluster_is_added_to_the_hosts_own_no_proxy(env, expected):
-    script = (KUBERNETES / "etc/no-proxy.sh").read_text().replace("@CLUSTER@", "hub,,10.0.0.0/8")
+    script = KUBERNETES["etc/no-proxy.sh"].read_text().replace("@CLUSTER@", "hub,,10.0.0.0/8")
     command = ["/bin/sh", "-uc", f'{script}\n{script}\nprintf %s "${{NO_PROXY:-}}"']
     assert subprocess.check_output(command, env={"PATH": "/usr/bin:/bin", **env}, text=True) == expected

@@ -5,6 +5,9 @@ import os
 import shutil
 from pathlib import Path
 
+import pytest
+
+from sealcluster.api.built_in import NAMES
 from sealcluster.core.builtin import Origin
 from sealcluster.images.builtin import recipe
 from sealcluster.images.service import ImageService
@@ -13,39 +16,43 @@ from unit.images.conftest import ANONYMOUS
 from unit.images.test_built_in import opened
 
 RELEASED = Path(__file__).parents[2] / "golden/recipes.json"
+SAMPLES = {"kubernetes": "kubernetes:v1.34.3", "flannel": "flannel:v0.28.11"}
+"""A version of each built-in image that the fixture `upstream` has."""
+JOINT = {f"{name}/r{revision}" for name in ("kubernetes", "flannel") for revision in (1, 2)}
+"""Released together: the entries `r1` and `r2` have one fingerprint, and the digests of both images."""
 
 
-def fingerprints() -> dict[str, str]:
-    return {f"r{revision}": recipe.load_recipe(revision).fingerprint() for revision in recipe.revisions()}
-
-
-async def identity(service: ImageService, revision: int) -> str:
+async def identity(service: ImageService, revision: int, *names: str) -> str:
     """The recipe's files, and the images that the builder makes of them."""
-    refs = ("kubernetes:v1.34.3", "flannel:v0.28.11")
-    digests = [(await service.resolve("image", ref, "amd64", ANONYMOUS, origin=Origin(revision))).digest for ref in refs]
-    return " ".join([recipe.load_recipe(revision).fingerprint(), *digests])
+    (fingerprint,) = {recipe.load_recipe(revision, name).fingerprint() for name in names}
+    digests = [(await service.resolve("image", SAMPLES[name], "amd64", ANONYMOUS, origin=Origin(revision))).digest for name in names]
+    return " ".join([fingerprint, *digests])
 
 
 async def test_released_recipes_are_unchanged(mirrored: ImageSettings) -> None:
     """UPDATE_GOLDEN=1 adds the recipes that are new in a release. It never replaces an entry."""
     released = json.loads(RELEASED.read_text())
+    every = {f"{name}/r{revision}": (revision, name) for name in NAMES for revision in recipe.revisions(name)}
     async with opened(mirrored) as service:
-        present = {f"r{revision}": await identity(service, revision) for revision in recipe.revisions()}
+        present = {f"r{revision}": await identity(service, revision, "kubernetes", "flannel") for revision in (1, 2)}
+        present |= {key: await identity(service, *which) for key, which in every.items() if key not in JOINT}
     if os.environ.get("UPDATE_GOLDEN"):
         released = {**present, **released}
         RELEASED.write_text(json.dumps(released, indent=2) + "\n")
     changed = [name for name, known in released.items() if present.get(name) != known]
-    assert changed == [], "undo the change, and make it in a copy of the folder with the next number"
-    assert set(list(present)[:-1]) <= set(released), "only the newest recipe may be unreleased"
+    assert changed == [], "undo the change, and put the changed file into a folder with the next number"
+    newest = {f"{name}/r{recipe.revisions(name)[-1]}" for name in NAMES}
+    assert set(present) - newest <= set(released), "only the newest recipe of an image may be unreleased"
 
 
-def test_every_edit_changes_the_fingerprint(tmp_path: Path, monkeypatch) -> None:
-    folder = shutil.copytree(recipe.RECIPES, tmp_path / "recipes") / "r1"
-    seen = [fingerprints()["r1"]]
-    monkeypatch.setattr(recipe, "RECIPES", folder.parent)
-    assert fingerprints()["r1"] == seen[0]
-    script = folder / "kubernetes/scripts/init.sh"
-    for edit in (lambda: script.write_text("true\n"), lambda: script.rename(script.with_name("other.sh")), (folder / "etc").touch):
+@pytest.mark.parametrize("revision", [1, recipe.revisions()[-1]])
+def test_every_edit_changes_the_fingerprint(tmp_path: Path, monkeypatch, revision: int) -> None:
+    folder = shutil.copytree(recipe.RECIPES, tmp_path / "recipes") / "kubernetes/r1"
+    seen = [recipe.load_recipe(revision).fingerprint()]
+    monkeypatch.setattr(recipe, "RECIPES", tmp_path / "recipes")
+    assert recipe.load_recipe(revision).fingerprint() == seen[0]
+    script = folder / "scripts/clean-registry.sh"
+    for edit in (lambda: script.write_text("true\n"), lambda: script.rename(script.with_name("other.sh")), (folder / "new").touch):
         edit()
-        seen.append(fingerprints()["r1"])
+        seen.append(recipe.load_recipe(revision).fingerprint())
     assert len(set(seen)) == len(seen)

@@ -79,21 +79,22 @@ class Upstream(Registry):
         self.add_container("docker.io/library/haproxy:3.2.26-alpine")
 
     def _add_archives(self, minor: str, arch: str) -> None:
-        containerd = "2.3.7" if int(minor) >= 30 else "1.7.32"
+        containerds = ("2.3.7", "2.3.8") if int(minor) >= 30 else ("1.7.32", "1.7.34")
         github = "github.com/{}/releases/download/v{}/".format
         archives = {
-            github("containerd/containerd", containerd) + f"containerd-static-{containerd}-linux-{arch}.tar.gz": (
-                ".sha256sum",
-                ["bin/containerd-stress", "bin/ctr", "bin/containerd", "bin/containerd-shim-runc-v2"],
-            ),
             github("kubernetes-sigs/cri-tools", f"1.{minor}.0") + f"crictl-v1.{minor}.0-linux-{arch}.tar.gz": (".sha256", ["crictl"]),
             github("containernetworking/plugins", "1.9.1") + f"cni-plugins-linux-{arch}-v1.9.1.tgz": (
                 ".sha256",
                 ["./portmap", "./README.md", "./bridge", "./LICENSE"],
             ),
-            github("distribution/distribution", "3.1.3") + f"registry_3.1.3_linux_{arch}.tar.gz": (".sha256", ["LICENSE", "registry"]),
             f"get.helm.sh/helm-v3.22.1-linux-{arch}.tar.gz": (".sha256sum", [f"linux-{arch}/LICENSE", f"linux-{arch}/helm"]),
         }
+        for version in containerds:
+            address = github("containerd/containerd", version) + f"containerd-static-{version}-linux-{arch}.tar.gz"
+            archives[address] = ".sha256sum", ["bin/containerd-stress", "bin/ctr", "bin/containerd", "bin/containerd-shim-runc-v2"]
+        for version in ("3.1.2", "3.1.3"):
+            address = github("distribution/distribution", version) + f"registry_{version}_linux_{arch}.tar.gz"
+            archives[address] = ".sha256", ["LICENSE", "registry"]
         for address, (suffix, members) in archives.items():
             content = files({member: self.program(member.rpartition("/")[2], "", arch) for member in members})
             self.add_file(address, stored_gzip(content), suffix)

@@ -15,10 +15,11 @@ from sealab.oci import Blobs, Entry, layer
 from sealab.oci.images import link_or_copy
 from sealab.versions import COMPILED, minor
 
-_CONTAINERD = ("2.3.7", "1.7.32")
+_CONTAINERD = ("2.3.7", "2.3.8", "1.7.32", "1.7.34")
+_REGISTRY = ("3.1.2", "3.1.3")
 _CRICTL = tuple(f"1.{number}.0" for number in range(24, 38))
 """The lab has one build of each. It is served under all these versions."""
-_RUNC, _CNI, _REGISTRY, _HELM = "1.5.3", "1.9.1", "3.1.3", "3.22.1"
+_RUNC, _CNI, _HELM = "1.5.3", "1.9.1", "3.22.1"
 
 _BARE, _LINE, _NAMED = "{digest}", "{digest}\n", "{digest}  {name}\n"
 """Forms of checksum files."""
@@ -75,8 +76,9 @@ def write_runtime(folder: Path, arch: str) -> None:
     _publish(archive, github("containernetworking/plugins", _CNI) / name, ".sha256", _NAMED)
 
     archive = _archive(folder, {"registry": node["registry"]}, documents="")
-    name = f"registry_{_REGISTRY}_linux_{cpu}.tar.gz"
-    _publish(archive, github("distribution/distribution", _REGISTRY) / name, ".sha256", _LINE)
+    for version in _REGISTRY:
+        name = f"registry_{version}_linux_{cpu}.tar.gz"
+        _publish(archive, github("distribution/distribution", version) / name, ".sha256", _LINE)
 
     archive = _archive(folder, {f"linux-{cpu}/helm": binary("helm", arch=arch)}, documents=f"linux-{cpu}/")
     _publish(archive, folder / f"files/get.helm.sh/helm-v{_HELM}-linux-{cpu}.tar.gz", ".sha256sum", _NAMED)

@@ -50,7 +50,7 @@ def _work(
 
 def build(
     ctx: typer.Context,
-    source: Annotated[str, typer.Argument(metavar="SOURCE", help="kubernetes:vX.Y.Z, flannel:vX.Y.Z, or a directory.")],
+    source: Annotated[str, typer.Argument(metavar="SOURCE", help="A built-in name such as kubernetes:vX.Y.Z, or a directory.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,

@@ -6,8 +6,10 @@ from typing import Any
 
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.output.columns import columns
+from sealcluster.cli.output.newer_recipes import recipe_lines
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
+from sealcluster.status.newer_recipes import newer_recipes
 
 
 def steps(report: Report) -> list[Action]:
@@ -48,6 +50,7 @@ def document(report: Report) -> dict[str, Any]:
             }
             for problem in report.problems
         ],
+        "newerRecipes": [newer.dump() for newer in newer_recipes(report.view)],
     }
 
 
@@ -72,7 +75,7 @@ def lines(report: Report) -> list[str]:
     if report.problems:
         found += ["problems"] if actions else [f"plan for {report.view.name}: no step can run"]
         found += [line for problem in report.problems for line in _problem(problem)]
-    return found
+    return found + recipe_lines(newer_recipes(report.view))
 
 
 def _step(action: Action) -> list[str]:

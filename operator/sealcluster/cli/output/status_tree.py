@@ -13,6 +13,7 @@ from sealcluster.api.hosts import Host
 from sealcluster.api.status import Condition, ConditionStatus, Failure, HostStatus, PlanStep, Progress
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.output.columns import columns
+from sealcluster.cli.output.newer_recipes import recipe_lines
 from sealcluster.status.display import STOPPED, HostRow, Tone, condition_tone, explanation, failure_remedy, host_row, planned
 
 STEPS = 4
@@ -139,6 +140,7 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
     if status.certificates is not None:
         found.append(f"certificates: the first expires on {status.certificates.soonest_expiry[:10]} ({status.certificates.host})")
     found += ["", "conditions", *columns([_condition(c, summary) for c in status.conditions], "  ")]
+    found += recipe_lines(status.newer_recipes or ())
     if status.last_failure is not None:
         found += ["", "last failure", *_failure(status.last_failure, shown.rewrite)]
     return found

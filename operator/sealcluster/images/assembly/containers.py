@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from sealcluster.core.builtin import Input
@@ -35,6 +36,8 @@ class Container:
     media_type: str
     documents: tuple[Descriptor, ...]
     """What hosts may ask for by digest: the indexes that a pinned reference leads through, and last the manifest."""
+    platform_known: bool = False
+    """True if an index gave this manifest for the architecture, now or when it was pinned."""
 
     @property
     def digest(self) -> str:
@@ -72,6 +75,7 @@ async def find_container(shop: Workshop, ref: RegistryReference, arch: str, pin:
     """Return one image without pulling its layers."""
     wanted, what = pin or ref.tag_or_digest, str(ref)
     documents: list[Descriptor] = []
+    platform_known = bool(pin)
     for _ in range(_INDEX_DEPTH):
         try:
             digest, data = await shop.sources.manifest(ref, wanted, shop.auth)
@@ -88,9 +92,18 @@ async def find_container(shop: Workshop, ref: RegistryReference, arch: str, pin:
             documents.append(Descriptor(digest, len(data)))
         if not is_index(document):
             manifest = parse_manifest(document, shop.limits, what)
-            return Container(ref, manifest, document.get("mediaType") or MANIFEST_TYPES[0], tuple(documents))
+            return Container(ref, manifest, document.get("mediaType") or MANIFEST_TYPES[0], tuple(documents), platform_known)
+        platform_known = True
         wanted = f"sha256:{select_platform(document, arch, what).digest}"
     raise ImageCorrupt(f"pulling {what}: indexes are nested more than {_INDEX_DEPTH} levels deep")
+
+
+async def find_first_container(shop: Workshop, references: Sequence[str], arch: str) -> Container:
+    """Return the first of these images that the source has. Raises ImageNotFound if it has none."""
+    for text in references[:-1]:
+        with suppress(ImageNotFound):  # the last one raises it
+            return await find_container(shop, container_reference(text), arch)
+    return await find_container(shop, container_reference(references[-1]), arch)
 
 
 async def pull_containers(shop: Workshop, containers: Sequence[Container], arch: str) -> None:
@@ -107,9 +120,19 @@ async def pull_containers(shop: Workshop, containers: Sequence[Container], arch:
 
     await together(pull(blob) for blob in missing)
     for container in containers:
-        what = str(container.ref)
-        text = await shop.run(shop.store.path(container.manifest.config.digest).read_bytes)
-        check_platform(parse_config(load_json(text, f"the configuration of {what}"), what), arch, what)
+        await check_configuration(shop, container, arch)
+
+
+async def check_configuration(shop: Workshop, container: Container, arch: str) -> None:
+    """Raise an error if the image's configuration, which must be in the store, is unreadable or for another platform.
+
+    An index counts more, as for container runtimes: cross-compiled images often state the architecture of their builder.
+    """
+    what = str(container.ref)
+    text = await shop.run(shop.store.path(container.manifest.config.digest).read_bytes)
+    config = parse_config(load_json(text, f"the configuration of {what}"), what)
+    if not container.platform_known:
+        check_platform(config, arch, what)
 
 
 def registry_tree(containers: Sequence[Container]) -> RegistryTree:

@@ -14,6 +14,7 @@ from sealcluster.images.assembly.archive_writer import StoredImage, stored_image
 from sealcluster.images.assembly.containers import find_container, pull_containers
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.builder import built_in_image
+from sealcluster.images.builtin.recipe import revision_up_to
 from sealcluster.images.errors import ArchMismatch, ImageCorrupt, InvalidReference
 from sealcluster.images.layers.archive import Archive, find_archive, uncompressed
 from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, load_json, parse_manifest
@@ -48,7 +49,7 @@ async def save(shop: Workshop, images: Images, target: Path) -> list[Saved]:
 async def collect(shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0) -> Images:
     """Return the images that a reference names. Without architectures: all that an archive has, else amd64."""
     if is_built_in(ref):
-        return {ref: await built_in(shop, ref, architectures or ARCHITECTURES[:1], recipe)}
+        return {ref: await built_in(shop, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref))}
     reference = parse_reference(ref)
     if isinstance(reference, ArchiveReference):
         return await shop.run(_from_archive, shop, reference, architectures)

@@ -1,1 +1,1 @@
-"""Built-in images: the recipes for Kubernetes and Flannel, and the builder that follows them."""
+"""Built-in images: their recipes, and the builder that follows them."""

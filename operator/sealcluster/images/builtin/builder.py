@@ -1,8 +1,9 @@
-"""Builds `kubernetes:vX.Y.Z` and `flannel:vX.Y.Z` by a recipe."""
+"""Builds a built-in image, such as `kubernetes:vX.Y.Z`, by its recipe."""
 
 from __future__ import annotations
 
 import hashlib
+import logging
 from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
@@ -12,7 +13,7 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
-from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree
+from sealcluster.images.assembly.containers import Container, find_containers, find_first_container, pull_containers, registry_tree
 from sealcluster.images.assembly.files import fetch_programs
 from sealcluster.images.assembly.workshop import Workshop, in_order, together
 from sealcluster.images.builtin import releases
@@ -23,6 +24,8 @@ from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageNotFoun
 from sealcluster.images.layers.decompress import Span
 from sealcluster.images.store import records
 
+log = logging.getLogger(__name__)
+
 _CHANGED = "put the original file into a mirror; or ask for another version or recipe in spec.images, which updates the hosts"
 
 
@@ -30,13 +33,15 @@ async def built_in_image(shop: Workshop, ref: str, arch: str, digest: str, origi
     """Return the image from the store, or else build it. `digest` is what a cluster recorded: no other image will do."""
     if not again and (known := await known_image(shop, ref, arch, digest, origin)):
         return known
-    info = await _Build(shop, load_recipe(origin.recipe), ref, arch, origin.inputs).run()
+    build = _Build(shop, load_recipe(origin.recipe, ref), ref, arch, origin.inputs)
+    info = await build.run()
     if digest not in ("", info.digest):
         raise DigestMismatch(
             f"building {ref}: recipe {origin.recipe} and the recorded inputs give {info.digest}, but this cluster uses {digest}",
             remedy="run the SealCluster that built the image, or name an archive of it as mirror; report this as a bug",
         )
-    await remember(shop, ref, arch, digest, origin, info)
+    # An image that lacks something is kept only for those who ask for its digest: the source may have it next time.
+    await remember(shop, ref, arch, digest if build.complete else info.digest, origin, info)
     return info
 
 
@@ -56,7 +61,7 @@ async def remember(shop: Workshop, ref: str, arch: str, digest: str, origin: Ori
 
 
 def _key(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> str:
-    how = digest or f"{load_recipe(origin.recipe).fingerprint()} {shop.sources.mirror}"
+    how = digest or f"{load_recipe(origin.recipe, ref).fingerprint()} {shop.sources.mirror}"
     return records.resolution_key(shop.store, f"built-in {ref} {how}", arch, None)
 
 
@@ -72,6 +77,8 @@ class _Build:
         self._inputs: list[Input] = []
         self._labels = {"version": f"v{self._release}", RECIPE: str(recipe.revision)}
         self._env: dict[str, str] = {}
+        self.complete = True
+        """False if the source lacked an optional container image."""
 
     async def run(self) -> ImageInfo:
         """Build the image in the store."""
@@ -112,7 +119,20 @@ class _Build:
             self._env["sandboxImage"] = images.sandbox
         else:
             self._env.update(named)
+        references += await self._optional_references()
         return await find_containers(self._shop, references, self._arch, self._pins)
+
+    async def _optional_references(self) -> list[str]:
+        """Return the optional container image if there is one. A rebuild takes just what the first build took."""
+        choices = self._recipe.optional_container(self._ref)
+        if self._pins or not choices:
+            return [text for text in choices if text in self._pins]
+        try:
+            return [str((await find_first_container(self._shop, choices, self._arch)).ref)]
+        except ImageNotFound as error:
+            log.warning("building %s without %s, which only upgrades need: %s", self._ref, choices[0], error.message)
+            self.complete = False
+            return []
 
     async def _constants(self) -> str:
         """Upstream publishes no checksum of a source file. It only selects tags, and the image records its digest."""

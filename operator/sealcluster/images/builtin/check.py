@@ -7,11 +7,11 @@ from dataclasses import dataclass
 
 from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES
 from sealcluster.core.errors import SealError
-from sealcluster.images.assembly.containers import container_reference, find_container
+from sealcluster.images.assembly.containers import check_configuration, find_first_container
 from sealcluster.images.assembly.workshop import Workshop, together
 from sealcluster.images.builtin import releases
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
-from sealcluster.images.builtin.recipe import Download, Recipe
+from sealcluster.images.builtin.recipe import Download, load_recipe, revision_up_to
 from sealcluster.images.errors import ImageNotFound
 
 
@@ -24,7 +24,7 @@ class Finding:
     remedy: str = ""
 
 
-async def check_sources(shop: Workshop, recipe: Recipe, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
+async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
     """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, and Flannel."""
     findings = []
     names = list(refs)
@@ -32,12 +32,16 @@ async def check_sources(shop: Workshop, recipe: Recipe, refs: Sequence[str], arc
         findings.append(await _finding(releases.stable_address(), _add_newest(shop, names)))
         names.append(DEFAULT_NETWORK)
     for ref in names:
+        recipe = load_recipe(revision_up_to(revision, ref), ref)
         containers = list(recipe.containers(ref).values())
         if ref.startswith(f"{KUBERNETES}:"):
             release = recipe.release(ref)
             findings.append(await _finding(constants_address(release), _add_kubeadm_images(shop, release, containers)))
         files = [_finding(download.url, _file(shop, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
-        images = [_finding(f"{text} ({arch})", _container(shop, text, arch)) for arch in architectures for text in containers]
+        wanted: list[Sequence[str]] = [[text] for text in containers]
+        if optional := recipe.optional_container(ref):
+            wanted.append(optional)
+        images = [_finding(f"{choices[0]} ({arch})", _container(shop, choices, arch)) for arch in architectures for choices in wanted]
         findings += await together([*files, *images])
     return findings
 
@@ -67,8 +71,9 @@ async def _file(shop: Workshop, download: Download) -> None:
     await shop.sources.probe(download.url)
 
 
-async def _container(shop: Workshop, text: str, arch: str) -> None:
+async def _container(shop: Workshop, choices: Sequence[str], arch: str) -> None:
     """Registries send blobs from other hosts than manifests, and a firewall may block only those. So the smallest blob is pulled too."""
-    container = await find_container(shop, container_reference(text), arch)
+    container = await find_first_container(shop, choices, arch)
     await shop.run(shop.store.hold, container.manifest.config.digest)
     await shop.sources.blob(container.ref, container.manifest.config, shop.auth, lambda _: None)
+    await check_configuration(shop, container, arch)

@@ -1,4 +1,6 @@
-"""Reads the recipes of the built-in images: the folders `recipes/r1`, `recipes/r2` and so on.
+"""Reads the recipes of the built-in images: the folders `recipes/NAME/r1`, `recipes/NAME/r2` and so on.
+
+A revision has only the files that differ from the revision before.
 
 A cluster keeps the revision that it was built with, and an empty store builds its images again. So a released recipe is never changed or removed.
 """
@@ -13,11 +15,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from sealcluster.api.built_in import NAMES, RECIPES, revisions_in
 from sealcluster.core import yaml_reader
+from sealcluster.core.builtin import FLANNEL, KUBERNETES
 from sealcluster.core.images import version_numbers
 from sealcluster.images.errors import InvalidReference, UnsupportedImage
 
-RECIPES = Path(__file__).parent / "recipes"
+_SOURCES = "sources.yaml"
+_MENDS = "mends.yaml"
+_LAST_JOINT_REVISION = 2
+"""Up to this revision, Kubernetes and Flannel were released as one recipe, with one fingerprint."""
 _RELEASE = re.compile(r"v((?:0|[1-9][0-9]{0,3})(?:\.(?:0|[1-9][0-9]{0,3})){2})")
 
 
@@ -35,24 +42,24 @@ class Download:
 
 @dataclass(frozen=True, slots=True)
 class Recipe:
-    """One revision of the recipes of all built-in images."""
+    """One revision of the recipe of one built-in image."""
 
+    name: str
     revision: int
-    folder: Path
+    paths: Mapping[str, Path]
+    """The files of this revision and those that it inherits, by their path in the folder of a revision."""
     sources: Mapping[str, Any]
 
     def release(self, ref: str) -> str:
         """Return the version in a built-in name, without `v`. Raises an error if this recipe cannot build it."""
         name, _, tag = ref.partition(":")
         found = _RELEASE.fullmatch(tag)
-        if name not in self.sources:
-            raise InvalidReference(f"building {ref}: recipe {self.revision} has no image {name}")
         if found is None:
             raise InvalidReference(
                 f"building {ref}: a built-in image needs the full version of a release, in the form {name}:vX.Y.Z",
                 remedy=f"correct the version; for an image on Docker Hub, write docker.io/library/{ref}",
             )
-        oldest = self.sources[name]["oldest"]
+        oldest = self.sources["oldest"]
         if version_numbers(found[1]) < version_numbers(oldest):
             raise UnsupportedImage(f"building {ref}: the oldest built-in version is v{oldest}", remedy="use a newer version")
         return found[1]
@@ -61,7 +68,7 @@ class Recipe:
         """Return the files that the image needs."""
         release = self.release(ref)
         chosen: dict[str, Download] = {}
-        for entry in self.sources[ref.partition(":")[0]].get("files", ()):
+        for entry in self.sources.get("files", ()):
             if entry["name"] not in chosen and version_numbers(entry.get("from", "0.0.0")) <= version_numbers(release):
                 chosen[entry["name"]] = _download(entry, release, arch)
         return tuple(chosen.values())
@@ -69,40 +76,68 @@ class Recipe:
     def containers(self, ref: str) -> dict[str, str]:
         """Return the references of the container images that the recipe names, by a key."""
         release = self.release(ref)
-        sources = self.sources[ref.partition(":")[0]]
-        named = sources["containers"] | sources.get("containersOfMinor", {}).get(version_numbers(release)[1], {})
-        return {key: text.format(release=release) for key, text in named.items()}
+        of_minor = self.sources.get("containersOfMinor", {}).get(version_numbers(release)[1], {})
+        return {key: text.format(release=release) for key, text in (self.sources["containers"] | of_minor).items()}
+
+    def optional_container(self, ref: str) -> tuple[str, ...]:
+        """Return the references, best first, of a container image that a new cluster can do without."""
+        minor = version_numbers(self.release(ref))[1]
+        return tuple(self.sources.get("optionalOfMinor", {}).get(minor, ()))
 
     def files(self, ref: str) -> dict[str, Path]:
         """Return the recipe's own files for the image, by their path in it."""
-        return _files(self.folder / ref.partition(":")[0])
+        self.release(ref)
+        return {path: file for path, file in self.paths.items() if path != _SOURCES}
 
     def fingerprint(self) -> str:
         """Return a digest (hex) of all files of the recipe."""
-        lines = (f"{hashlib.sha256(file.read_bytes()).hexdigest()} {path}\n" for path, file in _files(self.folder).items())
+        is_joint = self.name in (KUBERNETES, FLANNEL) and self.revision <= _LAST_JOINT_REVISION
+        parts = {name: _paths(name, self.revision) for name in ((KUBERNETES, FLANNEL) if is_joint else (self.name,))}
+        content = {f"{name}/{path}": file.read_bytes() for name, paths in parts.items() for path, file in paths.items()}
+        content[_SOURCES] = b"".join(content.pop(f"{name}/{_SOURCES}", b"") for name in parts)
+        lines = (f"{hashlib.sha256(data).hexdigest()} {path}\n" for path, data in sorted(content.items()))
         return hashlib.sha256("".join(lines).encode()).hexdigest()
 
 
-def revisions() -> list[int]:
-    """Return the revisions in this package, ascending."""
-    return sorted(int(folder.name[1:]) for folder in RECIPES.glob("r[0-9]*"))
+def revisions(ref: str = KUBERNETES) -> list[int]:
+    """Return the revisions of a built-in image, ascending. `ref` is its name, with or without a version."""
+    return revisions_in(RECIPES / ref.partition(":")[0])
 
 
-def load_recipe(revision: int = 0) -> Recipe:
-    """Return a revision, or the newest one."""
-    known = revisions()
+def load_recipe(revision: int = 0, ref: str = KUBERNETES) -> Recipe:
+    """Return a revision of a built-in image, or the newest one. `ref` is its name, with or without a version."""
+    name, known = ref.partition(":")[0], revisions(ref)
     if revision and revision not in known:
         raise UnsupportedImage(
-            f"reading recipe {revision} of the built-in images: the newest recipe of this SealCluster is {known[-1]}",
+            f"reading recipe {revision} of the built-in image {name}: the newest recipe of this SealCluster is {known[-1]}",
             remedy="run a newer SealCluster, or correct recipe in spec.images",
         )
     chosen = revision or known[-1]
-    return _load(chosen, RECIPES / f"r{chosen}")
+    paths = _paths(name, chosen)
+    return Recipe(name, chosen, paths, _read_sources(paths[_SOURCES])[name])
+
+
+def revision_up_to(revision: int, ref: str) -> int:
+    """Return the revision that an image takes if one is given for several images: its newest, if it has fewer.
+
+    A revision that no image has is returned as it is, so that loading it fails.
+    """
+    known = revisions(ref)
+    exists = any(revision in revisions(name) for name in NAMES)
+    return min(revision, known[-1]) if known and exists else revision
+
+
+def _paths(name: str, revision: int) -> dict[str, Path]:
+    found: dict[str, Path] = {}
+    for number in range(1, revision + 1):
+        found |= _files(RECIPES / name / f"r{number}")
+    found.pop(_MENDS, None)  # it is for people, and may be corrected after a release
+    return dict(sorted(found.items()))
 
 
 @functools.cache
-def _load(revision: int, folder: Path) -> Recipe:
-    return Recipe(revision, folder, yaml_reader.load((folder / "sources.yaml").read_text(encoding="utf-8"))[0])
+def _read_sources(file: Path) -> Any:
+    return yaml_reader.load(file.read_text(encoding="utf-8"))[0]
 
 
 def _download(entry: Mapping[str, Any], release: str, arch: str) -> Download:
@@ -119,5 +154,4 @@ def _download(entry: Mapping[str, Any], release: str, arch: str) -> Download:
 
 def _files(folder: Path) -> dict[str, Path]:
     """Hidden files are left out: file managers create some, and they would change the digest."""
-    found = {file.relative_to(folder).as_posix(): file for file in folder.rglob("*") if file.is_file() and not file.name.startswith(".")}
-    return dict(sorted(found.items()))
+    return {file.relative_to(folder).as_posix(): file for file in folder.rglob("*") if file.is_file() and not file.name.startswith(".")}

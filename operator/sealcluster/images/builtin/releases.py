@@ -40,7 +40,7 @@ async def earlier_patches(sources: Sources, recipe: Recipe, ref: str) -> dict[st
     if not ref.startswith(f"{KUBERNETES}:"):
         return {}
     major, last = version_numbers(recipe.release(ref))[:2]
-    first = version_numbers(recipe.sources[KUBERNETES]["oldest"])[1]
+    first = version_numbers(recipe.sources["oldest"])[1]
     found = await in_order(stable(sources, f"v{major}.{number}") for number in range(first, last))
     return {minor(version): f"{KUBERNETES}:{version}" for version in found if version}
 

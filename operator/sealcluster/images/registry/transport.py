@@ -20,6 +20,8 @@ from sealcluster.images.registry.credentials import Challenge, Login, parse_chal
 from sealcluster.images.settings import ImageSettings
 
 _REDIRECTS = 5
+_LONGEST_HEADER = 64 << 10
+"""Bytes. Signed redirects and content security policies exceed aiohttp's default of 8,190."""
 _READ_BUFFER = 1 << 20  # lets the next bytes arrive while a thread writes the last ones
 _MAX_TOKEN = 1 << 20
 _MAX_ERROR = 16 << 10
@@ -56,6 +58,8 @@ class Transport:
                 connector=aiohttp.TCPConnector(ssl=context, limit_per_host=8, socket_factory=None if allow_local else open_remote_socket),
                 timeout=timeout,
                 read_bufsize=_READ_BUFFER,
+                max_line_size=_LONGEST_HEADER,
+                max_field_size=_LONGEST_HEADER,
                 auto_decompress=False,  # digests refer to the stored bytes
                 cookie_jar=aiohttp.DummyCookieJar(),
                 headers={"User-Agent": "sealcluster", "Accept-Encoding": "identity"},

@@ -73,12 +73,3 @@ kubernetes:
   # kubeadm's own container images are added to these.
   containers:
     haproxy: docker.io/library/haproxy:3.2.26-alpine
-  # etcd leaves a minor version only from a late patch, which no kubeadm of the releases before installs.
-  containersOfMinor:
-    34: {lateEtcd: "registry.k8s.io/etcd:3.5.27-0"}
-    37: {lateEtcd: "registry.k8s.io/etcd:3.6.11-0"}
-flannel:
-  oldest: 0.28.11
-  containers:
-    flannelImage: ghcr.io/flannel-io/flannel:v{release}
-    flannelPluginImage: ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1
