@@ -1,5 +1,6 @@
 """The built-in image's check of containerd's merged configuration, with the real containerd 1 and 2."""
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -102,6 +103,16 @@ def test_an_edited_main_file_is_named(host):
     """Docker's package writes this one."""
     (host.next / "config.toml").write_text('disabled_plugins = ["cri"]\n')
     assert f"{host.etc}/config.toml: with this file, CRI would be 'off'" in host.complaint()
+
+
+def test_the_images_drop_in_corrects_an_edited_main_file_if_that_imports_it(tmp_path):
+    host = Host(tmp_path, 2)
+    (host.next / "conf.d/00-sealcluster.toml").write_text(re.sub("imports = .*", "", host.ours))
+    edited = host.ours.replace("pause:3", "pause:2") + GPU.removeprefix("version = 2")
+    (host.next / "config.toml").write_text(edited)
+    assert host.complaint() == ""
+    (host.next / "config.toml").write_text(re.sub("imports = .*", "imports = []", edited))
+    assert f"{host.etc}/config.toml: with this file, the pause image would be" in host.complaint()
 
 
 def test_a_change_of_the_images_file_is_checked_too(host):

@@ -102,6 +102,20 @@ def test_plan_shows_the_plan_of_the_operator(plane):
     ]
 
 
+def test_status_and_plan_show_what_the_operators_newer_recipe_mends(plane):
+    server = plane.environment.kube
+    path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
+    newer = [{"image": "kubernetes", "recipe": 9, "mends": ["a fault"]}]
+    change = {"status": {"newerRecipes": newer, "plan": None}}
+    plane.environment.loop.run_until_complete(
+        server.request("PATCH", path, doing="writing status", content_type="application/merge-patch+json", body=change)
+    )
+    for command in ("status", "plan"):
+        assert "recipe 9 of the image kubernetes mends:\n  - a fault\n" in plane(command, "-n", "clusters").out
+    done = plane("plan", "-n", "clusters", "--exit-code", "-o", "json")
+    assert (done.code, json.loads(done.out)["newerRecipes"]) == (0, newer)
+
+
 def test_kubeconfig_comes_from_the_secret(plane):
     assert plane("kubeconfig", "default", "-n", "clusters").out == "kubeconfig\n"
 

@@ -33,6 +33,8 @@ class Faults:
     """Status codes of the next responses."""
     ignore_range: bool = False
     retry_after: str = ""
+    header: str = ""
+    """Value of a further header in every response."""
 
 
 class Registry:
@@ -56,6 +58,7 @@ class Registry:
     async def __aenter__(self) -> Registry:
         app = web.Application()
         self.routes(app.router)
+        app.on_response_prepare.append(self._add_header)
         self._runner = web.AppRunner(app, shutdown_timeout=0.1)
         await self._runner.setup()
         site = web.TCPSite(self._runner, "127.0.0.1", 0, ssl_context=self.tls)
@@ -63,6 +66,10 @@ class Registry:
         host, port = self._runner.addresses[0][:2]
         self.address = f"{host}:{port}"
         return self
+
+    async def _add_header(self, _: web.Request, response: web.StreamResponse) -> None:
+        if self.faults.header:
+            response.headers["Content-Security-Policy"] = self.faults.header
 
     def routes(self, router: web.UrlDispatcher) -> None:
         router.add_get("/token", self._token)

@@ -106,6 +106,14 @@ async def test_the_archive_is_the_same_image(mirrored: ImageSettings, tmp_path: 
         assert replace(imported, ref=KUBERNETES) == await build(mirrored, arch=arch)
 
 
+async def test_long_headers_of_files_and_registries_are_read_up_to_a_limit(upstream: Upstream, mirrored: ImageSettings) -> None:
+    upstream.faults.header = "x" * 60_000
+    assert (await build(mirrored)).version == "v1.34.3"
+    upstream.faults.header = "x" * 70_000
+    with pytest.raises(RegistryUnavailable):
+        await build(mirrored, store="other")
+
+
 async def test_a_second_build_asks_no_source(upstream: Upstream, mirrored: ImageSettings) -> None:
     first = await build(mirrored)
     upstream.requests.clear()

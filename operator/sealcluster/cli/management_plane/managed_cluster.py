@@ -18,6 +18,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import Format, ManagementOptions
 from sealcluster.cli.output import failure_details, status_tree
 from sealcluster.cli.output.columns import columns
+from sealcluster.cli.output.newer_recipes import recipe_lines
 from sealcluster.cli.session import acknowledge, refuse_ineffective
 from sealcluster.cli.state import handover
 from sealcluster.cli.state.records import cluster_names
@@ -90,17 +91,21 @@ def _view(body: Body) -> status_tree.StatusView:
 def plan(context: Context, management: ManagementOptions, cluster: str | None, output: Format) -> int:
     """Prints the plan of the operator (status.plan) and returns the number of its steps."""
     body = _read(context, management, cluster)
-    found = SealClusterStatus.model_validate(body.get("status") or {}).plan
+    reported = SealClusterStatus.model_validate(body.get("status") or {})
+    found, recipes = reported.plan, reported.newer_recipes or ()
     if output is not Format.TEXT:
-        emit(found.dump() if found else {"total": 0, "steps": []}, output)
+        document = found.dump() if found else {"total": 0, "steps": []}
+        if recipes:
+            document["newerRecipes"] = [newer.dump() for newer in recipes]
+        emit(document, output)
         return found.total if found else 0
     name = body["metadata"]["name"]
     if found is None:
-        show([f"plan for {name}: nothing to do"])
+        show([f"plan for {name}: nothing to do", *recipe_lines(recipes)])
         return 0
     rows = [[step.host or "cluster", step.phase, planned(step)] for step in found.steps]
     more = [f"  … and {found.total - len(rows)} more"] if found.total > len(rows) else []
-    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more])
+    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more, *recipe_lines(recipes)])
     return found.total
 
 

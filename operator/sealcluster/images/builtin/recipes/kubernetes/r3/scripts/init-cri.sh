@@ -122,6 +122,8 @@ reload_profile() {
 
 check_variables
 take_over
+# From here on there is something to clean, even if the check below fails.
+touch "$STATE/cri.files"
 trap 'rm -rf "$next"' EXIT
 prepare_configuration
 bash check-containerd.sh "$ROOTFS/cri/bin/containerd" "$STATE/config.new" "${config%/*}" "$next"
