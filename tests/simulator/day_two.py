@@ -56,6 +56,7 @@ SETTINGS: dict[str, Any] = {
 }
 FIRST_WITH_MOVES = 2000
 """Earlier seeds have found faults, and must stay the scenarios that they were."""
+FIRST_WITH_FULL_ETCD = 3000
 _ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION})=([^\s;]+)")
 
 
@@ -66,6 +67,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
     if seed % 3 == 0 and seed >= FIRST_WITH_MOVES:
         names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(MOVES)))
+    if seed % 4 == 1 and seed >= FIRST_WITH_FULL_ETCD:
+        names.insert(rng.randrange(len(names) + 1), "full-etcd")
     return size, names
 
 
@@ -82,7 +85,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             await administrator.repair()
@@ -257,6 +260,16 @@ class Administrator:
             self._spec["hosts"].append(specs.host("m9", 9, "control-plane"))
             self._apply({ACKNOWLEDGE_LOST_ANNOTATION: f"{machine.name}={machine.machine_id}"})
 
+    async def fill_etcd(self) -> None:
+        """A client fills etcd. Its objects are deleted at once, or after some minutes."""
+        kube = self._sim.model.kube_of(self._sim.state_id())
+        assert kube is not None
+        etcd = kube.etcd
+        if not etcd.alarms:
+            etcd.alarm = True
+            await self.wait(self._rng.choice((0, 180)))
+            etcd.alarm = False
+
     async def move_host(self) -> None:
         """One machine gets another address while it runs."""
         self._renumber([self._rng.choice(self._spec["hosts"])])
@@ -298,3 +311,4 @@ OPERATIONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
 }
 """The order matters: a seed selects by position."""
 MOVES: dict[str, Callable[[Administrator], Awaitable[None]]] = {"move": Administrator.move_host, "move-all": Administrator.move_all}
+SPACE: dict[str, Callable[[Administrator], Awaitable[None]]] = {"full-etcd": Administrator.fill_etcd}

@@ -50,6 +50,34 @@
   annotations:
     summary: "{{ $value }} nodes of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are not Ready"
     description: They have joined, the operator is not changing anything, and their kubelet does not report Ready.
+- alert: SealClusterNodePressure
+  expr: sealcluster_hosts{state="pressure"} > 0
+  for: 15m
+  labels: {severity: warning}
+  annotations:
+    summary: "{{ $value }} nodes of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are under pressure"
+    description: They are short of disk space, memory or process IDs. Their kubelets evict pods and refuse new ones.
+- alert: SealClusterEtcdNearlyFull
+  expr: sealcluster_etcd_size_bytes / sealcluster_etcd_quota_bytes > 0.8
+  for: 15m
+  labels: {severity: warning}
+  annotations:
+    summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} takes {{ $value | humanizePercentage }} of its quota
+    description: At the quota, the cluster refuses all writes.
+- alert: SealClusterEtcdAlarm
+  expr: sealcluster_etcd_alarm == 1
+  for: 5m
+  labels: {severity: critical}
+  annotations:
+    summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} has the alarm {{ $labels.alarm }}
+    description: The cluster refuses writes, and the operator could not end that. The condition EtcdHealthy has the remedy.
+- alert: SealClusterEtcdMembersDiffer
+  expr: sealcluster_etcd_member_differences > 0
+  for: 15m
+  labels: {severity: warning}
+  annotations:
+    summary: The members of etcd differ from the hosts of SealCluster {{ $labels.namespace }}/{{ $labels.name }}
+    description: etcd may tolerate fewer failures than the hosts suggest. The condition EtcdHealthy has the remedy.
 - alert: SealClusterRecordsMissing
   expr: sum by (namespace, name, reason) (sealcluster_problems{reason=~"PKIMissing|PKIInvalid|StateUnreadable"}) > 0
   for: 1m

@@ -119,6 +119,10 @@ class Reason(StrEnum):
     KUBEADM_JOIN_FAILED = "KubeadmJoinFailed"
     KUBEADM_UPGRADE_FAILED = "KubeadmUpgradeFailed"
     ETCD_UNHEALTHY = "EtcdUnhealthy"
+    ETCD_FULL = "EtcdFull"
+    ETCD_CORRUPT = "EtcdCorrupt"
+    ETCD_MEMBERS_DIFFER = "EtcdMembersDiffer"
+    DEFRAGMENTATION_FAILED = "DefragmentationFailed"
     QUORUM_AT_RISK = "QuorumAtRisk"
     RESTORE_FAILED = "RestoreFailed"
     SNAPSHOT_FAILED = "SnapshotFailed"
@@ -126,6 +130,7 @@ class Reason(StrEnum):
 
     # WorkersReady, EndpointReachable
     NODES_NOT_READY = "NodesNotReady"
+    NODE_PRESSURE = "NodePressure"
     SETTINGS_FAILED = "SettingsFailed"
     TASK_FAILED = "TaskFailed"
     REBOOT_FAILED = "RebootFailed"

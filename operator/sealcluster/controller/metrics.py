@@ -16,6 +16,7 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
 from sealcluster.engine import Report
+from sealcluster.rules import etcd_health
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
 OBJECT = ("namespace", "name")
@@ -78,6 +79,35 @@ class ReportCollector(Collector):
         yield from (count, ready, blocked, hosts, running, planned, problems, expiry, newest, interval, backup)
 
 
+class EtcdCollector(Collector):
+    """Gauges for the etcd of each SealCluster. They are absent while none of its members answers."""
+
+    def __init__(self, reports: Callable[[], Sequence[Report]]) -> None:
+        self._reports = reports
+
+    def collect(self) -> Iterable[Metric]:
+        """Return the current values."""
+        size = GaugeMetricFamily("sealcluster_etcd_size_bytes", "Size of the database of etcd's fullest member.", labels=OBJECT)
+        used = GaugeMetricFamily("sealcluster_etcd_used_bytes", "The part of that database that is in use.", labels=OBJECT)
+        quota = GaugeMetricFamily("sealcluster_etcd_quota_bytes", "Size at which that member refuses writes.", labels=OBJECT)
+        alarm = GaugeMetricFamily("sealcluster_etcd_alarm", "1 while etcd has this alarm.", labels=(*OBJECT, "alarm"))
+        differences = GaugeMetricFamily(
+            "sealcluster_etcd_member_differences", "Differences between etcd's list of members and the hosts.", labels=OBJECT
+        )
+        for view in (report.view for report in self._reports()):
+            labels, database = (view.namespace, view.name), etcd_health.fullest(view)
+            if database is None:
+                continue
+            size.add_metric(labels, database.size)
+            used.add_metric(labels, database.used)
+            if database.quota:
+                quota.add_metric(labels, database.quota)
+            for name in (etcd_health.NOSPACE, etcd_health.CORRUPT):
+                alarm.add_metric((*labels, name), float(bool(etcd_health.alarms(view, name))))
+            differences.add_metric(labels, len(etcd_health.member_differences(view)))
+        yield from (size, used, quota, alarm, differences)
+
+
 class TrafficCollector(Collector):
     """Counters of SSH connections and commands, across all clusters."""
 
@@ -123,6 +153,7 @@ class Metrics:
             "sealcluster_share", "Share of the SealClusters that this process manages, from 0 to 1.", registry=self._registry
         ).set_function(share)
         self._registry.register(ReportCollector(reports))
+        self._registry.register(EtcdCollector(reports))
         self._registry.register(TrafficCollector(traffic))
         self._registry.register(DurationCollector(durations))
 
@@ -141,4 +172,5 @@ def _host_states(report: Report) -> dict[str, int]:
         "unreachable": sum(host.error is not None for host in view.hosts.values()),
         "joined": sum(node is not None for node in nodes.values()),
         "ready": sum(node is not None and node.ready for node in nodes.values()),
+        "pressure": sum(node is not None and bool(node.pressure) for node in nodes.values()),
     }

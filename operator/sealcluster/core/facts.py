@@ -82,6 +82,29 @@ class ObservedMember:
 
 
 @dataclass(frozen=True, slots=True)
+class EtcdDatabase:
+    """The database of one etcd member. Sizes are bytes."""
+
+    size: int = 0
+    """What counts against the quota. Only a defragmentation lowers it."""
+    used: int = 0
+    """The part that holds objects and their history."""
+    quota: int = 0
+    """0: there is none."""
+    revision: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class EtcdAlarm:
+    """An alarm of etcd. It holds for all members until somebody clears it."""
+
+    name: str
+    """``NOSPACE`` or ``CORRUPT``."""
+    member_id: str = ""
+    """The member that it is about."""
+
+
+@dataclass(frozen=True, slots=True)
 class EtcdFacts:
     """Answers of the etcd member on this host."""
 
@@ -91,6 +114,9 @@ class EtcdFacts:
     members: tuple[ObservedMember, ...] = ()
     version: tuple[int, ...] = ()
     """Of the program that runs; empty: unknown."""
+    database: EtcdDatabase = EtcdDatabase()
+    alarms: tuple[EtcdAlarm, ...] = ()
+    """No member is `healthy` while there is one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -280,6 +306,8 @@ class NodeFacts:
     """Keys of the labels that we set, from an annotation of the Node."""
     our_taints: frozenset[tuple[str, str]] | None = None
     """(key, effect) of the taints that we set, from an annotation of the Node; None: we never changed its taints."""
+    pressure: tuple[str, ...] = ()
+    """Those of its conditions ``DiskPressure``, ``MemoryPressure`` and ``PIDPressure`` that are True."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.look import Look
-from sealcluster.core.ops import PIECE, Job, JobResult, Pieces, PutFiles
+from sealcluster.core.ops import OWN_FAILURE, PIECE, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -241,7 +241,7 @@ def _failed(host: str, job: Job, result: JobResult, reason: Reason) -> JobFailed
     last = decisive_line(result.log)
     return JobFailed(
         f"running {job.step} on {host}: exit code {result.rc}{': ' + last.strip()[:300] if last else ''}",
-        reason=reason,
+        reason=Reason.HOST_CHANGE_FAILED if result.output.strip() == OWN_FAILURE else reason,
         host=host,
         step=job.step,
         exit_code=result.rc,

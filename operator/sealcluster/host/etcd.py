@@ -3,25 +3,32 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
-from sealcluster.core.facts import EtcdFacts, ObservedMember
+from sealcluster.core.facts import EtcdAlarm, EtcdDatabase, EtcdFacts, ObservedMember
 from sealcluster.core.images import version_numbers
 
+DEFAULT_QUOTA = 2 << 30
+"""Bytes to which etcd limits its database unless --quota-backend-bytes says otherwise."""
+_ALARM = re.compile(r"(?:memberID: *(\d{1,20}) +)?alarm: *(NOSPACE|CORRUPT)")
+_QUOTA_FLAG = re.compile(r"--quota-backend-bytes=(-?\d{1,19})")
 
-def parse_etcd(status: str, members: str) -> EtcdFacts | None:
+
+def parse_etcd(status: str, members: str, flags: str = "") -> EtcdFacts | None:
     """Facts about the etcd member on this host; None if it does not answer.
 
     `status` and `members` come from the gateway (which writes 64-bit numbers as strings) or from etcdctl. etcd serves the member list
     only with quorum, so a member that returns it is healthy. The status describes the local member only.
+    `flags`: lines of its manifest, because the status has the quota only from etcd 3.6 on.
     """
     try:
-        return _read(_status(_load(status)), _load(members))
+        return _read(_status(_load(status)), _load(members), flags)
     except (AttributeError, TypeError, ValueError, OverflowError):
         return None  # not etcd's format: treat it like no answer
 
 
-def _read(status: dict[str, Any], members: Any) -> EtcdFacts | None:
+def _read(status: dict[str, Any], members: Any, flags: str) -> EtcdFacts | None:
     members = members if isinstance(members, dict) else {}
     header = status.get("header", {}) or members.get("header", {})
     if not header:
@@ -41,7 +48,31 @@ def _read(status: dict[str, Any], members: Any) -> EtcdFacts | None:
         healthy=bool(found) and not status.get("errors"),
         members=found,
         version=version_numbers(str(status.get("version", ""))[:32]),
+        database=EtcdDatabase(
+            size=_number(status.get("dbSize", 0)),
+            used=_number(status.get("dbSizeInUse", 0)),
+            quota=_quota(status, flags),
+            revision=_number(header.get("revision", 0)),
+        ),
+        alarms=_alarms(status.get("errors") or ()),
     )
+
+
+def _number(value: Any) -> int:
+    """Limits a host's answer to the 64 bits that etcd has for it."""
+    return min(max(int(value), 0), 1 << 63)
+
+
+def _quota(status: dict[str, Any], flags: str) -> int:
+    """Returns the member's quota. For etcd, 0 means the default, and a negative number means none."""
+    given = _QUOTA_FLAG.findall(flags)
+    flag = int(given[-1]) if given else 0
+    return _number(int(status.get("dbSizeQuota", 0)) or flag or DEFAULT_QUOTA)
+
+
+def _alarms(errors: Any) -> tuple[EtcdAlarm, ...]:
+    found = filter(None, (_ALARM.search(str(error)) for error in errors))
+    return tuple(EtcdAlarm(alarm[2], format(int(alarm[1]), "x") if alarm[1] else "") for alarm in found)
 
 
 def _load(content: str) -> Any:

@@ -129,7 +129,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),
         certificates=_certificates(raw),
-        etcd=parse_etcd(texts.get("etcd-status", ""), texts.get("etcd-members", "")) if query.etcd else None,
+        etcd=parse_etcd(texts.get("etcd-status", ""), texts.get("etcd-members", ""), texts.get("etcd-flags", "")) if query.etcd else None,
         snapshots=host_records.snapshots(lines("snapshots")),
     )
 

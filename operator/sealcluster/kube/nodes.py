@@ -15,6 +15,8 @@ LABELS_ANNOTATION = "sealcluster.io/labels"
 """Node annotation: JSON list of the label keys that we set, so that unwanted ones can be removed later."""
 CORDONED_ANNOTATION = "sealcluster.io/cordoned"
 """Node annotation: we cordoned the Node. Nodes that others cordoned are never uncordoned."""
+PRESSURES = ("DiskPressure", "MemoryPressure", "PIDPressure")
+"""Conditions of a Node under which its kubelet evicts pods and refuses new ones."""
 
 Taint = tuple[str, str, str]
 
@@ -23,6 +25,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
     """The facts about a Node that decisions use."""
     metadata, spec, status = node["metadata"], node.get("spec") or {}, node.get("status") or {}
     ready: Mapping[str, Any] = next((c for c in status.get("conditions") or () if c.get("type") == "Ready"), {})
+    true = [c.get("type") for c in status.get("conditions") or () if c.get("status") == "True"]
     labels = metadata.get("labels") or {}
     annotations = metadata.get("annotations") or {}
     return NodeFacts(
@@ -39,6 +42,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         taints=tuple(_taint(t) for t in spec.get("taints") or ()),
         our_labels=_recorded_labels(annotations.get(LABELS_ANNOTATION)),
         our_taints=_recorded(annotations[TAINTS_ANNOTATION]) if TAINTS_ANNOTATION in annotations else None,
+        pressure=tuple(kind for kind in PRESSURES if kind in true),
     )
 
 

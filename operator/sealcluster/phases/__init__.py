@@ -17,6 +17,7 @@ from sealcluster.phases.distribute_rootfs import DistributeRootfs
 from sealcluster.phases.drift_repair import DriftRepair
 from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.phases.etcd_snapshots import EtcdSnapshots
+from sealcluster.phases.etcd_space import EtcdSpace
 from sealcluster.phases.firewall import Firewall
 from sealcluster.phases.hosts_file import HostsFile
 from sealcluster.phases.init_control_plane import InitControlPlane
@@ -58,6 +59,7 @@ PHASES: tuple[Phase, ...] = (
     LoadBalancer(),
     ControlPlaneAddress(),
     DriftRepair(),
+    EtcdSpace(),
     RemoveHosts(),
     Maintenance(),
     ReplaceAuthorities(),

@@ -41,7 +41,7 @@ class Firewall(Phase):
         network = view.spec.network
         op = OpenFirewall(view.node_addresses, network.pod_subnet, public_port(view, host), network.pod_subnet_ipv6 or "")
         job = Job(FIREWALL, rules_digest(view, host), op, timeout=120 + SECONDS_PER_HOST * len(op.addresses))
-        await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
+        await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Also the hosts that probe this one's ports: the control plane a new host's, and new hosts the control plane's."""

@@ -87,7 +87,7 @@ _FAILURES = {
     TASK_JOB: Reason.TASK_FAILED,
     REBOOT_JOB: Reason.REBOOT_FAILED,
 }
-"""By journal step. All others are scripts of the images."""
+"""By journal step, for all jobs but the scripts of the images."""
 
 
 class Rollout(Phase):
@@ -275,7 +275,7 @@ class Rollout(Phase):
             if cordoned(view, host):
                 await executor.workload.set_unschedulable(host.name, value=False)
         elif (job := _job(view, host, action)) is not None:
-            await executor.run(host.name, job, reason=_FAILURES.get(job.step, Reason.SCRIPT_FAILED))
+            await executor.run(host.name, job, reason=Reason.SCRIPT_FAILED if action.type is RUN else _FAILURES[job.step])
 
     @staticmethod
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:

@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_PATCH_JOB, INIT_SCRIPT, JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
@@ -25,7 +25,7 @@ from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (
     *(ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
-    *(RESTART_CONTROLLERS_JOB, API_SERVER_JOB, TRUST_JOB, MOVE_JOB),
+    *(RESTART_CONTROLLERS_JOB, API_SERVER_JOB, TRUST_JOB, MOVE_JOB, DEFRAGMENT_JOB),
 )
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
 _STOPS_AT_ONCE = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.MEMBER})

@@ -20,6 +20,7 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
+from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, summarize
 
 
@@ -337,31 +338,47 @@ def _control_plane(view: ClusterView) -> dict[C, ConditionValue]:
         if silent
         else _nodes(view, view.control_plane, "control-plane node")
     )
-    etcd = etcd_state(view)
-    unhealthy = sorted({h.name for h in view.control_plane} - etcd.healthy)
-    found[C.ETCD_HEALTHY] = (
-        ConditionValue.unknown(message="no control-plane host can be observed")
-        if all(h.facts is None for h in view.control_plane)
-        else ConditionValue.false(
-            Reason.ETCD_UNHEALTHY, f"{etcd.healthy_voters} of {len(etcd.voters)} voting members are healthy; not: {', '.join(unhealthy)}"
-        )
-        if unhealthy or etcd.learners or len(etcd.voters) != len(view.control_plane)
-        else ConditionValue.true(message=_counted(len(etcd.voters), "voting member"))
-    )
+    found[C.ETCD_HEALTHY] = _etcd(view)
     found[C.WORKERS_READY] = _nodes(view, view.workers, "worker")
     if found[C.WORKERS_READY].status is ConditionStatus.TRUE and view.cluster.reachable and not view.cluster.dns_ready:
         found[C.WORKERS_READY] = ConditionValue.false(Reason.NODES_NOT_READY, "no CoreDNS pod is Ready, so that no name can be resolved")
     return found
 
 
+def _etcd(view: ClusterView) -> ConditionValue:
+    """Judges etcd by its alarms, its list of members and their health, in this order."""
+    if all(h.facts is None for h in view.control_plane):
+        return ConditionValue.unknown(message="no control-plane host can be observed")
+    if alarms(view, NOSPACE):
+        return ConditionValue.false(Reason.ETCD_FULL, "etcd refuses writes (alarm NOSPACE): its database has reached its quota")
+    if differences := member_differences(view):
+        return ConditionValue.false(Reason.ETCD_MEMBERS_DIFFER, "; ".join(differences))
+    etcd = etcd_state(view)
+    unhealthy = sorted({h.name for h in view.control_plane} - etcd.healthy)
+    if unhealthy or etcd.learners or len(etcd.voters) != len(view.control_plane):
+        text = f"{etcd.healthy_voters} of {len(etcd.voters)} voting members are healthy; not: {', '.join(unhealthy)}"
+        return ConditionValue.false(Reason.ETCD_UNHEALTHY, text)
+    return ConditionValue.true(message="; ".join(filter(None, (_counted(len(etcd.voters), "voting member"), space_warning(view)))))
+
+
+def _pressure(view: ClusterView, hosts: Sequence[HostView]) -> str:
+    """Names the Nodes of these hosts that are under pressure; empty if none is."""
+    nodes = [node for host in hosts if (node := view.node(host)) and node.pressure]
+    more = f" (and {len(nodes) - 10} more)" if len(nodes) > 10 else ""
+    return ", ".join(f"{node.name} has {' and '.join(node.pressure)}" for node in nodes[:10]) + more
+
+
 def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> ConditionValue:
-    """Whether the Nodes of these hosts are Ready."""
+    """Whether the Nodes of these hosts are Ready and take pods."""
     aside = [h.name for h in hosts if h.maintenance]
     hosts = [h for h in hosts if not h.maintenance]
     unready = [h.name for h in hosts if not ((n := view.node(h)) and n.ready)]
+    pressure = _pressure(view, hosts)
     if unready:
         ready = f"{len(hosts) - len(unready)} of {len(hosts)} {what}s are Ready"
-        return ConditionValue.false(Reason.NODES_NOT_READY, f"{ready}; not: {', '.join(unready[:10])}")
+        return ConditionValue.false(Reason.NODES_NOT_READY, "; ".join(filter(None, (ready, f"not: {', '.join(unready[:10])}", pressure))))
+    if pressure:
+        return ConditionValue.false(Reason.NODE_PRESSURE, f"{pressure}: the kubelet evicts pods and refuses new ones")
     if aside:
         return ConditionValue.true(message=f"{_counted(len(hosts), what)} Ready; in maintenance: {', '.join(aside[:10])}")
     if not hosts:

@@ -585,6 +585,53 @@ spec:
       labels:
         severity: warning
     -
+      alert: SealClusterNodePressure
+      annotations:
+        description: They are short of disk space, memory or process IDs. Their kubelets
+          evict pods and refuse new ones.
+        runbook_url: https://docs.example/runbooks#sealclusternodepressure
+        summary: '{{ $value }} nodes of SealCluster {{ $labels.namespace }}/{{ $labels.name
+          }} are under pressure'
+      expr: sealcluster_hosts{state="pressure"} > 0
+      for: 15m
+      labels:
+        severity: warning
+    -
+      alert: SealClusterEtcdNearlyFull
+      annotations:
+        description: At the quota, the cluster refuses all writes.
+        runbook_url: https://docs.example/runbooks#sealclusteretcdnearlyfull
+        summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} takes {{
+          $value | humanizePercentage }} of its quota
+      expr: sealcluster_etcd_size_bytes / sealcluster_etcd_quota_bytes > 0.8
+      for: 15m
+      labels:
+        severity: warning
+    -
+      alert: SealClusterEtcdAlarm
+      annotations:
+        description: The cluster refuses writes, and the operator could not end that. The
+          condition EtcdHealthy has the remedy.
+        runbook_url: https://docs.example/runbooks#sealclusteretcdalarm
+        summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} has the
+          alarm {{ $labels.alarm }}
+      expr: sealcluster_etcd_alarm == 1
+      for: 5m
+      labels:
+        severity: critical
+    -
+      alert: SealClusterEtcdMembersDiffer
+      annotations:
+        description: etcd may tolerate fewer failures than the hosts suggest. The condition
+          EtcdHealthy has the remedy.
+        runbook_url: https://docs.example/runbooks#sealclusteretcdmembersdiffer
+        summary: The members of etcd differ from the hosts of SealCluster {{ $labels.namespace
+          }}/{{ $labels.name }}
+      expr: sealcluster_etcd_member_differences > 0
+      for: 15m
+      labels:
+        severity: warning
+    -
       alert: SealClusterRecordsMissing
       annotations:
         description: Secrets with the cluster's certificate authorities or its state record

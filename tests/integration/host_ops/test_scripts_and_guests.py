@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.core.ops import File, Guest, PutFiles, RunScript
+from sealcluster.core.ops import OWN_FAILURE, File, Guest, PutFiles, RunScript
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import ROOT, do, done, part, tree
 
@@ -49,3 +49,10 @@ async def test_the_first_command_that_fails_fails_the_guest(m1):
     assert result.rc == 9
     assert "command 2 failed" in result.log
     assert tree(m1.file("/w")) == {"one": b"1\n"}
+
+
+async def test_our_failures_around_a_command_are_told_from_those_of_the_command(m1):
+    assert (await do(m1, Guest("/w", ("true",), {}, ("0" * 64,)))).output.strip() == OWN_FAILURE
+    for op in (Guest("/w", ("exit 66",)), RunScript("/w", "missing.sh")):
+        result = await do(m1, op)
+        assert (result.rc != 0, result.output) == (True, "")

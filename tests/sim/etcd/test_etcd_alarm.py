@@ -22,9 +22,13 @@ def test_condition_metric_and_events_agree_while_etcd_is_out_of_space():
         plane.start()
         before = len(ready_events(plane))
         await asyncio.sleep(300)
-        assert condition(plane.object(), "Ready") == ("False", "EtcdUnhealthy")
+        assert condition(plane.object(), "Ready") == ("False", "EtcdFull")
         assert 'sealcluster_ready{name="demo",namespace="tenant"} 0.0' in Metrics(plane.processes[-1].manager.reports).text().decode()
         assert len(ready_events(plane)) == before
+        metrics = Metrics(plane.processes[-1].manager.reports).text().decode()
+        assert 'sealcluster_etcd_alarm{alarm="NOSPACE",name="demo",namespace="tenant"} 1.0' in metrics
+        for gauge in ("size", "used", "quota"):
+            assert f'sealcluster_etcd_{gauge}_bytes{{name="demo",namespace="tenant"}} 2.147483648e+09' in metrics
         kube.etcd.alarm = False
         await plane.until(plane.ready, 300)
 

@@ -4,9 +4,12 @@ from dataclasses import replace
 
 import pytest
 
+from sealcluster.api.conditions import Reason
+from sealcluster.core.ops import OWN_FAILURE, OpenFirewall, RunScript
 from sealcluster.rules.firewall import LABEL
 from sim.simulate import cluster, rows, simulate
 from simulator import specs
+from simulator.model.execution import MODELS, Failed
 
 WORKERS = tuple(f"w{n}" for n in range(1, 7))
 
@@ -127,3 +130,20 @@ def test_firewalls_are_left_alone(labelled):
         assert "firewall" not in sim.machine("m1").journal
 
     simulate(cluster("m1", env={"manageFirewall": "false"} if labelled else {}), scenario)
+
+
+async def refuse(run, op):
+    run.output = OWN_FAILURE if isinstance(op, RunScript) else ""
+    raise Failed(1, "it failed")
+
+
+@pytest.mark.parametrize("kind", [OpenFirewall, RunScript])
+def test_a_failure_of_our_own_steps_is_not_blamed_on_the_image(monkeypatch, kind):
+    async def scenario(sim):
+        ask_for_rules(sim)
+        turn_on(sim)
+        report = await sim.until(lambda r: bool(r.view.failures), 600)
+        assert {failure.problem.reason for failure in report.view.failures.values()} == {Reason.HOST_CHANGE_FAILED}
+
+    monkeypatch.setitem(MODELS, kind, refuse)
+    simulate(cluster("m1"), scenario)

@@ -96,7 +96,7 @@ class ControlPlanes:
         member = etcd.members.get(self.member_of(machine) or "")
         if member is None or not self.etcd_runs(machine, member, now):
             return False
-        if member.learner or not etcd.quorum():
+        if member.learner or now < member.busy_until or not etcd.quorum():
             return False
         return self._reaches_majority(machine, member, etcd, now)
 

@@ -7,7 +7,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from sealcluster.core.facts import EtcdAlarm, EtcdDatabase
 from sealcluster.core.facts import ObservedMember as MemberFacts
+
+MIB = 1 << 20
+NO_SPACE = "etcdserver: mvcc: database space exceeded"
 
 
 class EtcdRefused(Exception):
@@ -25,6 +29,12 @@ class Member:
     learner: bool = False
     started: bool = False
     """True once the member has run. It can then never start again with an empty data directory."""
+    size: int = 0
+    """Bytes to which its database has grown. A new member has only what etcd holds."""
+    used: int = 0
+    """What it reports as in use. It finds that out only when it writes."""
+    busy_until: float = 0.0
+    """End of its defragmentation. Until then it votes, but answers no client."""
 
 
 @dataclass
@@ -34,8 +44,14 @@ class EtcdCluster:
     id: str
     alive: Callable[[Member], bool]
     members: dict[str, Member] = field(default_factory=dict)
-    alarm: bool = False
-    """True while etcd is out of space (NOSPACE): it answers, but refuses writes."""
+    quota: int = 2048 * MIB
+    objects: int = 8 * MIB
+    """Bytes of the present objects."""
+    history: int = 0
+    """Bytes of their former versions and of deleted ones, until a compaction."""
+    revision: int = 1
+    alarms: set[EtcdAlarm] = field(default_factory=set)
+    """With any of them, etcd answers but refuses writes. None ends by itself."""
     leader: str = ""
     """ID of the member that led last."""
     version: tuple[int, ...] = ()
@@ -43,6 +59,52 @@ class EtcdCluster:
     content: dict[str, Any] | None = None
     """What it held when a restore replaced it; None while it is the cluster's etcd."""
     _made: int = 0
+
+    @property
+    def alarm(self) -> bool:
+        """True while etcd is out of space. Setting it fills the quota with objects, or deletes them: the alarm then stays."""
+        return any(alarm.name == "NOSPACE" for alarm in self.alarms)
+
+    @alarm.setter
+    def alarm(self, full: bool) -> None:
+        if full:
+            self._grow(self.quota - self.objects)
+            self.alarms.add(EtcdAlarm("NOSPACE", min(self.members)))
+        else:
+            self.delete(self.objects - EtcdCluster.objects)
+
+    def write(self, size: int) -> None:
+        """Add objects of this size. Unused space is taken first. A member that reaches the quota raises NOSPACE."""
+        if self.alarms:
+            raise EtcdRefused(NO_SPACE)
+        self._grow(size)
+        self.alarms |= {EtcdAlarm("NOSPACE", m.id) for m in self.members.values() if m.size >= self.quota and self.alive(m)}
+
+    def _grow(self, size: int) -> None:
+        self.objects += size
+        self.revision += 1
+        for member in self.members.values():
+            member.used = self.objects + self.history
+            member.size = max(member.size, member.used)
+
+    def delete(self, size: int) -> None:
+        """Delete objects of this size, which also works without space. It frees nothing."""
+        self.objects -= size
+        self.history += size
+        self.revision += 1
+
+    def compact(self) -> None:
+        """Drop the history. No database shrinks."""
+        self.history = 0
+
+    def defragment(self, member: Member) -> None:
+        """Shrink the member's database to the objects and their history."""
+        member.size = member.used = self.objects + self.history
+
+    def database(self, member: Member) -> EtcdDatabase:
+        """``etcdctl endpoint status``."""
+        held = self.objects + self.history
+        return EtcdDatabase(max(member.size, held), max(member.used, held), self.quota, self.revision)
 
     def voters(self) -> list[Member]:
         """Voting members."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import hashlib
 import re
@@ -10,6 +11,8 @@ from typing import Any
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import (
+    ClearSpaceAlarm,
+    DefragmentEtcd,
     PrepareRestore,
     RefreshConfiguration,
     RestoreSnapshot,
@@ -22,7 +25,7 @@ from simulator.fake_store import content_of
 from simulator.model import configs
 from simulator.model.content_ops import read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
-from simulator.model.etcd import EtcdCluster
+from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 
@@ -51,6 +54,45 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     machine.snapshots = tuple(s for place, s in enumerate(known) if place < op.keep or s.number in op.spared)
     machine.snapshot_contents[snapshot.revision] = content
     run.model.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content
+
+
+def _answering_member(run: Execution, doing: str) -> tuple[EtcdCluster, Member]:
+    planes = run.model.control_planes
+    kube = planes.of(run.machine)
+    if kube is None or not planes.etcd_healthy(run.machine, kube, run.now):
+        raise Failed(1, f"{doing}: Error: context deadline exceeded")
+    etcd = planes.etcd_of(run.machine, kube)
+    return etcd, etcd.members[planes.member_of(run.machine) or ""]
+
+
+@simulates(DefragmentEtcd, seconds=(1.0, 60.0))
+async def defragment(run: Execution, op: DefragmentEtcd) -> None:
+    """Compact and defragment. It is a violation if another member is being defragmented."""
+    etcd, member = _answering_member(run, "defragmenting etcd")
+    if run.machine.files.full:
+        raise Failed(73, f"defragmenting etcd: it needs {(op.used >> 20) + 64} MiB in /var/lib/etcd for a while")
+    if busy := [other.name for other in etcd.members.values() if other.busy_until > run.now and etcd.alive(other)]:
+        run.model.violate(f"{run.machine.name}: etcd is defragmented here and on {busy[0]} at once")
+    if op.compact:
+        etcd.compact()
+    seconds = run.model.timing.sample(run.kind, run.machine.name) * run.machine.slow
+    member.busy_until = run.now + seconds
+    try:
+        await asyncio.sleep(seconds)
+    finally:
+        member.busy_until = 0.0
+    etcd.defragment(member)
+
+
+@simulates(ClearSpaceAlarm, seconds=(0.2, 2.0))
+async def clear_space_alarm(run: Execution, _op: ClearSpaceAlarm) -> None:
+    """Clear the alarm. The next write raises it again if a member is still full."""
+    await run.spend(1.0)
+    etcd, _ = _answering_member(run, "clearing the alarm NOSPACE of etcd")
+    if any(alarm.name != "NOSPACE" for alarm in etcd.alarms):
+        raise Failed(1, "clearing the alarm NOSPACE of etcd: there is another one")
+    etcd.alarms.clear()
+    etcd.write(0)
 
 
 @simulates(StopControlPlane, seconds=(1.0, 40.0))

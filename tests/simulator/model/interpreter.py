@@ -33,7 +33,7 @@ async def carry_out(run: Execution) -> JobResult:
     except DiskFull as error:
         run.log.append(str(error))
         rc = 1
-    return JobResult(rc, "\n".join(run.log[-LOG_LINES:]), run.output if rc == 0 else "", run.now - started)
+    return JobResult(rc, "\n".join(run.log[-LOG_LINES:]), run.output, run.now - started)
 
 
 async def _dispatch(run: Execution) -> None:

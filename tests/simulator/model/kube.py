@@ -42,6 +42,7 @@ class ModelNode:
     ready: bool = False
     pods: int = 0
     """Number of pods to evict."""
+    pressure: tuple[str, ...] = ()
 
 
 @dataclass

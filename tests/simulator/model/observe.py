@@ -130,8 +130,9 @@ def _etcd(model: Model, machine: Machine, now: float) -> EtcdFacts | None:
         return None
     etcd = model.control_planes.etcd_of(machine, kube)
     member = etcd.members.get(member_id)
-    if member is None or not model.control_planes.etcd_runs(machine, member, now):
+    if member is None or not model.control_planes.etcd_runs(machine, member, now) or now < member.busy_until:
         return None
     healthy = model.control_planes.etcd_healthy(machine, kube, now)
     members = etcd.member_list() if healthy else ()  # reading the list needs the quorum
-    return EtcdFacts(etcd.id, member_id, healthy and not etcd.alarm, members, etcd_version(machine))
+    alarms = tuple(sorted(etcd.alarms, key=repr))
+    return EtcdFacts(etcd.id, member_id, healthy and not alarms, members, etcd_version(machine), etcd.database(member), alarms)

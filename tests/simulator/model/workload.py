@@ -11,6 +11,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, NodeFacts, ServingRequest
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
+from simulator.model.etcd import NO_SPACE
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
 
@@ -72,23 +73,29 @@ class ModelWorkload:
         self._model.control_planes.sync_nodes(kube, self._model.now())
         return kube
 
+    async def _writable(self, what: str) -> ModelKube:
+        kube = await self._kube(what)
+        if kube.etcd.alarms:
+            raise TransientError(f"{what}: 500 {NO_SPACE}", reason=Reason.ENDPOINT_UNREACHABLE)
+        return kube
+
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""
         return (await self._kube("reading kubeadm's configuration")).version
 
     async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
         """Change the stored ClusterConfiguration."""
-        kube = await self._kube("changing kubeadm's configuration")
+        kube = await self._writable("changing kubeadm's configuration")
         kube.cluster_configuration = change(kube.cluster_configuration)
 
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Create a bootstrap token or extend it."""
-        kube = await self._kube("creating a bootstrap token")
+        kube = await self._writable("creating a bootstrap token")
         kube.tokens[token] = max(kube.tokens.get(token, 0.0), self._model.now() + ttl)
 
     async def patch_node(self, name: str, labels: Mapping[str, str | None], taints: Sequence[tuple[str, str, str]] | None) -> None:
         """Set labels and taints."""
-        node = self._node(await self._kube(f"patching node {name}"), name)
+        node = self._node(await self._writable(f"patching node {name}"), name)
         for key, value in labels.items():
             if value is None:
                 node.labels.pop(key, None)
@@ -103,7 +110,7 @@ class ModelWorkload:
 
     async def set_unschedulable(self, name: str, value: bool) -> None:
         """Cordon or uncordon a node."""
-        node = self._node(await self._kube(f"cordoning node {name}"), name)
+        node = self._node(await self._writable(f"cordoning node {name}"), name)
         if node.unschedulable != value:
             node.unschedulable = node.cordoned = value
 
@@ -115,7 +122,7 @@ class ModelWorkload:
 
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Evict half of the node's pods. Returns the number of remaining pods, and why an eviction is blocked."""
-        kube = await self._kube(f"evicting pods of {node}")
+        kube = await self._writable(f"evicting pods of {node}")
         found = self._node(kube, node)
         blocked = kube.blocked_evictions.get(node, "")
         if blocked:
@@ -141,11 +148,11 @@ class ModelWorkload:
 
     async def encrypt_secrets(self) -> None:
         """Write every Secret again."""
-        (await self._kube("encrypting Secrets")).encrypted_at = self._model.now()
+        (await self._writable("encrypting Secrets")).encrypted_at = self._model.now()
 
     async def bind_roles(self, *, admins: bool) -> None:
         """Create kubeadm's role bindings."""
-        (await self._kube("creating role bindings")).admins_bound |= admins
+        (await self._writable("creating role bindings")).admins_bound |= admins
 
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """Requests of kubelets for serving certificates."""
@@ -153,7 +160,7 @@ class ModelWorkload:
 
     async def decide(self, request: ServingRequest, *, approve: bool) -> None:
         """Approve or deny a request. After a denial, the kubelet asks for the addresses that its Node has now."""
-        kube = await self._kube(f"deciding on {request.name}")
+        kube = await self._writable(f"deciding on {request.name}")
         found = kube.serving_requests.pop(request.name, None)
         if found is not None and approve:
             kube.serving[found.node] = found.names
@@ -182,4 +189,5 @@ def _facts(node: ModelNode) -> NodeFacts:
         taints=node.taints,
         our_labels=node.our_labels,
         our_taints=node.our_taints,
+        pressure=node.pressure,
     )

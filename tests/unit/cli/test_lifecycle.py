@@ -47,7 +47,7 @@ def test_run_fails_while_etcd_is_out_of_space(cli):
     kube.etcd.alarm = True
     done = cli.run()
     assert done.code == 3
-    assert "stopped: 0 of 1 voting members are healthy; not: default-m1" in done.err
+    assert "etcd refuses writes (alarm NOSPACE)" in done.err
 
 
 def test_an_interrupted_run_resumes(cli):

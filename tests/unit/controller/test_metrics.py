@@ -9,7 +9,7 @@ import yaml
 from sealcluster.api import Reason, SealClusterSpec
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Ended, Outcome, PhaseDurations
-from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts, Snapshot
+from sealcluster.core.facts import Backup, ClusterFacts, EtcdDatabase, EtcdFacts, NodeFacts, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import PhasePlan, Problem
@@ -28,7 +28,8 @@ def report(**more: Any) -> Report:
     spec = SealClusterSpec.model_validate(body["spec"])
     hosts = {h.name: HostView(h.name, spec=h) for h in spec.hosts}
     first, second = list(hosts)[:2]
-    hosts[first] = HostView(first, spec=spec.hosts[0], facts=facts(first, journal=journal("kubeadm-join")), soonest_expiry=5e9)
+    etcd = EtcdFacts("1", "1", healthy=True, database=EtcdDatabase(size=3, used=2, quota=4))
+    hosts[first] = HostView(first, spec=spec.hosts[0], facts=facts(first, journal=journal("kubeadm-join"), etcd=etcd), soonest_expiry=5e9)
     hosts[second] = HostView(second, spec=spec.hosts[1], error=Problem(Reason.HOST_UNREACHABLE, "no answer", host=second))
     cluster = ClusterFacts(nodes={first: NodeFacts(first, "u", ready=True)})
     backups = BackupView("s3://backups/demo/c1", (Backup("5-7-v1.age", 5.0, 7, "v1", 1, 7e9), Backup("4-6-v1.age", 4.0, 6, "v1", 1, 6e9)))
@@ -48,6 +49,9 @@ def test_a_report_becomes_gauges() -> None:
     for line in (
         "sealcluster_objects 1.0",
         f"sealcluster_ready{{{labels}}} 0.0",
+        f"sealcluster_etcd_size_bytes{{{labels}}} 3.0",
+        f"sealcluster_etcd_used_bytes{{{labels}}} 2.0",
+        f"sealcluster_etcd_quota_bytes{{{labels}}} 4.0",
         f"sealcluster_actions_running{{{labels}}} 1.0",
         f"sealcluster_actions_planned{{{labels}}} 2.0",
         f'sealcluster_hosts{{{labels},state="wanted"}} 2.0',

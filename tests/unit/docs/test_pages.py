@@ -56,7 +56,15 @@ def test_the_values_of_labels_are_listed() -> None:
     rows = {row[0]: row[1] for row in map(cells, METRICS.splitlines()) if len(row) == 2}
     assert set(re.findall(r"`(\w+)`:", rows["`state`"])) == served()[1]["state"]
     assert set(re.findall(r"`(\w+)`:", rows["`outcome`"])) == served()[1]["outcome"]
-    assert set(served()[1]) == set(re.findall(r"`(\w+)`", " ".join(rows))) & {"namespace", "name", "state", "reason", "phase", "outcome"}
+    assert set(served()[1]) == set(re.findall(r"`(\w+)`", " ".join(rows))) & {
+        "namespace",
+        "name",
+        "state",
+        "reason",
+        "phase",
+        "outcome",
+        "alarm",
+    }
 
 
 def test_expressions_name_metrics_that_exist() -> None:

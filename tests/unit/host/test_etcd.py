@@ -2,7 +2,9 @@
 
 import json
 
-from sealcluster.core.facts import ObservedMember
+import pytest
+
+from sealcluster.core.facts import EtcdAlarm, EtcdDatabase, ObservedMember
 from sealcluster.host.etcd import parse_etcd
 
 HEADER = {"cluster_id": 14841639068965178418, "member_id": 10276657743932975437, "raft_term": 2}
@@ -63,3 +65,28 @@ def test_gateway_and_etcdctl_give_the_same_facts():
 def test_a_member_with_an_alarm_from_the_gateway_is_not_healthy():
     status = as_text(json.loads(STATUS)[0]["Status"]) | {"errors": ["etcdserver: mvcc: database space exceeded"]}
     assert parse_etcd(json.dumps(status), MEMBERS).healthy is False
+
+
+def status_with(**fields):
+    return json.dumps(as_text({"header": {**HEADER, "revision": 7}, **fields}))
+
+
+def test_alarms_are_named_with_their_members():
+    errors = ["etcdserver: no leader", "memberID:255 alarm:NOSPACE ", "memberID:16  alarm:CORRUPT", "alarm:CORRUPT "]
+    found = parse_etcd(status_with(errors=errors), MEMBERS).alarms
+    assert found == (EtcdAlarm("NOSPACE", "ff"), EtcdAlarm("CORRUPT", "10"), EtcdAlarm("CORRUPT"))
+
+
+@pytest.mark.parametrize(
+    ("fields", "flags", "quota"),
+    [
+        ({}, "", 2 << 30),
+        ({}, "    - --quota-backend-bytes=0", 2 << 30),
+        ({}, '    - --quota-backend-bytes=1\n    - "--quota-backend-bytes=4096"', 4096),
+        ({}, "    - --quota-backend-bytes=-1", 0),
+        ({"dbSizeQuota": 8192}, "    - --quota-backend-bytes=4096", 8192),
+    ],
+)
+def test_the_quota_is_that_of_the_status_else_of_the_manifest_else_the_default(fields, flags, quota):
+    facts = parse_etcd(status_with(dbSize=300, dbSizeInUse=200, **fields), MEMBERS, flags)
+    assert facts.database == EtcdDatabase(size=300, used=200, quota=quota, revision=7)

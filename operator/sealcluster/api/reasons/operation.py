@@ -28,7 +28,8 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.HOST_CHANGE_FAILED: for_host(
         C.PREFLIGHT_PASSED,
         TRANSIENT,
-        "SealCluster could not change the host: its own records, the hostname, /etc/hosts, or the files of a worker's load balancer.",
+        "A step of SealCluster's own could not change the host, such as its records, the hostname, /etc/hosts, the firewall, its node address, or the files "
+        "of a worker's load balancer.",
         "Check that the file or service that the message names can be changed on the host. SealCluster retries.",
     ),
     Reason.REGISTRY_FAILED: for_cluster(
@@ -114,6 +115,30 @@ OPERATION: Mapping[Reason, Entry] = {
         "Bring the member's host back, or remove the host from spec.hosts. If half of the members or more are lost for good, etcd has no "
         "quorum: restore it from a snapshot.",
     ),
+    Reason.ETCD_FULL: for_cluster(
+        C.ETCD_HEALTHY,
+        TERMINAL,
+        "The database of etcd has reached its quota, so the cluster can only be read, and objects deleted. SealCluster compacts and "
+        "defragments it. It is Stalled only if that leaves too little room.",
+        "Delete objects that you do not need. SealCluster then makes room and clears the alarm; without the operator, run "
+        "`sealcluster retry` a minute later. No member has to be replaced, and no snapshot restored.",
+    ),
+    Reason.ETCD_CORRUPT: for_cluster(
+        C.ETCD_HEALTHY,
+        TERMINAL,
+        "etcd has found that its members hold different data, and has raised the alarm CORRUPT. SealCluster never clears it.",
+        "Restore etcd from a snapshot of another host than the message names.",
+    ),
+    Reason.ETCD_MEMBERS_DIFFER: for_cluster(
+        C.ETCD_HEALTHY,
+        DEGRADED,
+        "etcd's list of members differs from the control-plane hosts or their addresses. Usually somebody has changed it by hand.",
+        "Do what the message says. etcdctl is in the pods of etcd.",
+    ),
+    Reason.DEFRAGMENTATION_FAILED: housekeeping(
+        "A member of etcd could not be compacted or defragmented, or the alarm NOSPACE could not be cleared.",
+        "Read the message. If the disk is full, free space on the host that it names. SealCluster retries, after an hour unless etcd is full.",
+    ),
     Reason.QUORUM_AT_RISK: for_cluster(
         C.ETCD_HEALTHY,
         TERMINAL,
@@ -139,6 +164,12 @@ OPERATION: Mapping[Reason, Entry] = {
         DEGRADED,
         "A Node is not Ready, or CoreDNS has no ready pod.",
         "Check the kubelet of the Node that the message names: journalctl -u kubelet. For CoreDNS: kubectl -n kube-system get pods.",
+    ),
+    Reason.NODE_PRESSURE: for_cluster(
+        C.WORKERS_READY,
+        DEGRADED,
+        "A Node is short of disk space, memory or process IDs. Its kubelet evicts pods and refuses new ones.",
+        "Free what the message names on that host. The kubelet reports the pressure for five more minutes.",
     ),
     Reason.SETTINGS_FAILED: for_host(
         C.WORKERS_READY,

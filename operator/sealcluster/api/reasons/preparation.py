@@ -87,7 +87,7 @@ PREPARATION: Mapping[Reason, Entry] = {
         TERMINAL,
         "A field was changed that cannot be changed in a running cluster.",
         "Restore the previous value. Another value needs a new cluster: set spec.deletionPolicy to Reset, delete the SealCluster (this cleans all "
-        "hosts), and create it again. For another node address, only remove that host and add it again.",
+        "hosts), and create it again. An adopted host can get another node address once it is converted.",
     ),
     Reason.SECRET_MISSING: for_cluster(
         C.CREDENTIALS_VALID,

@@ -24,6 +24,29 @@ class EtcdMember(Op):
         return Inputs({"action": self.action, "member_id": self.member_id, "url": self.url})
 
 
+@operation(script="op_defragment_etcd", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class DefragmentEtcd(Op):
+    """Shrink the database of the etcd member on this host to what it holds. The member answers nobody meanwhile."""
+
+    used: int
+    """Bytes that the new database may take beside the old one."""
+    compact: int = 0
+    """Revision before which all members first drop the history; 0: they keep it."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"used": self.used, "compact": self.compact})
+
+
+@operation(script="op_clear_space_alarm", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class ClearSpaceAlarm(Op):
+    """Clear etcd's alarm NOSPACE, so that it accepts writes again. Fails if etcd has another alarm."""
+
+    def inputs(self) -> Inputs:
+        return Inputs()
+
+
 @operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class PatchEtcd(Op):

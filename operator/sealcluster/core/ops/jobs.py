@@ -6,6 +6,9 @@ from dataclasses import dataclass
 
 from sealcluster.core.ops.declaration import Op
 
+OWN_FAILURE = "own-failure"
+"""Output of a job that runs a script of an image and has failed in one of our steps around it."""
+
 
 @dataclass(frozen=True, slots=True)
 class Job:

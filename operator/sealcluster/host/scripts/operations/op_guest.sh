@@ -1,5 +1,5 @@
 # Unpacks an application image and runs its commands in order, up to the first that fails.
-# Uses: store fingerprint
+# Uses: blame store fingerprint
 # Inputs: workdir parts in/files in/commands in/env
 mkdir -p "$R$workdir" || fail "preparing $workdir: mkdir failed"
 unpack_parts "$R$workdir"

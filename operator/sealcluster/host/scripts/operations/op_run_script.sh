@@ -1,5 +1,5 @@
 # Runs a script of an image. What it changes in managed files is not drift.
-# Uses: ports fingerprint kubelet images leave foreign
+# Uses: blame ports fingerprint kubelet images leave foreign
 # Inputs: cwd joined foreign hardened ports in/command in/env
 
 # Files of running programs can't be overwritten, so kubelet stops first. Its pods go on.

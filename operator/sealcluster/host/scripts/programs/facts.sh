@@ -233,6 +233,8 @@ if [ -n "$WANT_CERTS" ]; then
 fi
 
 if [ -n "$WANT_ETCD" ]; then
+	section etcd-flags
+	grep -e '^[^#]*--quota-backend-bytes=' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null
 	answers=$(ask_etcd)
 	case "$? $answers" in
 	*' {'*)
