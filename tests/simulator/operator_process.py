@@ -7,6 +7,7 @@ import contextlib
 import contextvars
 import json
 import random
+from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
@@ -20,6 +21,7 @@ from sealcluster.kube.errors import Answer
 from sealcluster.kube.resources import SEALCLUSTERS
 from simulator.clock import OWNER, VirtualClock
 from simulator.effects import CountedBackups, CountedHosts, CountedWorkloads, Effects
+from simulator.endless_waits import INTERVAL, WaitChecks
 from simulator.fake_api.errors import StatusError
 from simulator.model.host import ModelHosts
 
@@ -127,7 +129,15 @@ class Process:
         self._mended.set()
 
     # --- the watch ---------------------------------------------------------------------------------------------
+    async def _check_waits(self) -> None:
+        checks: dict[tuple[str, str], WaitChecks] = defaultdict(lambda: WaitChecks(self._plane.model))
+        while True:
+            await asyncio.sleep(INTERVAL)
+            for report in self.manager.reports():
+                checks[report.view.namespace, report.view.name].check(report)
+
     async def _run(self) -> None:
+        self._tasks.add(asyncio.create_task(self._check_waits(), name=f"{self.name}: waits"))
         while True:
             with contextlib.suppress(SealError, StatusError):
                 stream = asyncio.create_task(self._list_and_watch())

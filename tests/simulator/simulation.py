@@ -17,6 +17,7 @@ from sealcluster.engine.ports import Desired, Ports
 from sealcluster.status.report import Report
 from simulator.clock import OWNER, VirtualClock
 from simulator.effects import CountedBackups, CountedHosts, CountedManagement, CountedWorkloads, Crash, CrashAt, Effects
+from simulator.endless_waits import WaitChecks
 from simulator.fake_management import FakeManagement
 from simulator.fake_store import FakeStore
 from simulator.model.certs import ModelCerts
@@ -138,8 +139,11 @@ class Simulation:
             new_id=lambda: f"{rng.getrandbits(64):016x}",
         )
 
+        waits = WaitChecks(self.model)
+
         def listen(report: Report) -> None:
             effects.alive()
+            waits.check(report)
             operator.reports.append(report)
             self.on_report(report)
 

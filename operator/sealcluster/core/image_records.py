@@ -27,7 +27,7 @@ class Request:
 def request_for(state: StateRecord, image: ClusterImage, arch: str) -> Request:
     """How to ask for an entry of `spec.images`."""
     name, ref = str(image.name), str(image.ref)
-    record = state.images.get(name)
+    record = _record_for(state, image, arch)
     if is_built_in(ref) and image.recipe is None and _means_docker_hub(state, record, ref):
         return Request(name, ref, state.image_digest(name, ref, arch), Origin(docker_hub=True))
     same_recipe = record is not None and image.recipe in (None, record.recipe)
@@ -48,6 +48,16 @@ def recorded(record: ImageRecord | None, image: ImageInfo, arch: str) -> ImageRe
         record = ImageRecord(image.ref, recipe=recipe)
     inputs = {arch: {item.source: item.digest for item in inputs_of(image)}} if recipe else {}
     return replace(record, digests={**record.digests, arch: image.digest}, inputs={**record.inputs, **inputs})
+
+
+def _record_for(state: StateRecord, image: ClusterImage, arch: str) -> ImageRecord | None:
+    """Return the record of this entry. An edit that is taken back before the control plane has followed means what still runs."""
+    latest, ran = state.images.get(image.name), state.ran.images.get(image.name)
+    entries = ((entry["name"], entry["ref"], entry.get("recipe")) for entry in state.ran.spec.get("images", ()))
+    if ran is None or ran.ref != image.ref or (image.name, image.ref, image.recipe) not in entries:
+        return latest
+    same_image = latest is not None and (latest.ref, latest.recipe) == (ran.ref, ran.recipe)
+    return latest if same_image and arch not in ran.digests else ran
 
 
 def _request(record: ImageRecord | None, name: str, ref: str, arch: str, new: Origin) -> Request:

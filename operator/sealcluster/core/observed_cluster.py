@@ -17,6 +17,7 @@ from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
+from sealcluster.core.waits import for_health
 
 if TYPE_CHECKING:
     from sealcluster.api import SealClusterSpec
@@ -341,17 +342,17 @@ class ObservedCluster:
     def first_unhealthy(self) -> str:
         """The first thing that is not healthy, for people; empty if everything is."""
         if not self.initialized:
-            return "the control plane"
+            return for_health("the control plane")
         if not self.cluster.reachable:
-            return "an API server"
+            return for_health("an API server")
         for host in self.control_plane:
             if host.name not in self.cluster.ready_control_plane and not host.maintenance:
-                return f"the API server on {host.name}"
+                return for_health(f"the API server on {host.name}", host.name)
         for host in self.desired:
             node = self.node(host)
             if not host.maintenance and (node is None or not node.ready):
-                return f"node {host.name} to be Ready"
-        return "" if self.cluster.dns_ready else "CoreDNS"
+                return for_health(f"node {host.name} to be Ready", host.name)
+        return "" if self.cluster.dns_ready else for_health("CoreDNS")
 
     @property
     def healthy(self) -> bool:

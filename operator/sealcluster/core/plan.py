@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.waits import OWN_HOST, Awaited, Wait
 
 
 class Stops(Enum):
@@ -52,7 +53,7 @@ class Action:
     """Host on which it runs; empty: the cluster."""
     why: str = ""
     waiting_for: str = ""
-    """The observation that it waits for; empty: it can run now."""
+    """What it waits for, as a `Wait`; empty: it can run now."""
     waiting_on: str = ""
     """Host that must act first, where one is known."""
     subject: str = ""
@@ -75,6 +76,16 @@ class Action:
     """True if it sends image content to a host. Uploads have a budget of their own."""
     housekeeping: bool = False
     """True if the cluster matches its spec without it, such as a snapshot. It never changes Ready, and is no part of the plan that people see."""
+    repairs: bool = False
+    """True if its host, or without a host the control plane, stays unhealthy until it has run."""
+
+    @property
+    def awaited(self) -> Awaited | None:
+        """What it waits for, as data; None if it does not wait, or has only a text."""
+        if not isinstance(self.waiting_for, Wait):
+            return None
+        awaited = self.waiting_for.awaited
+        return replace(awaited, host=self.host) if awaited.host == OWN_HOST else awaited
 
     @property
     def title(self) -> str:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import for_health
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,16 +84,16 @@ def etcd_state(view: ClusterView) -> EtcdState:
 def reason_not_to_add(state: EtcdState) -> str:
     """Returns what the addition of a member waits for; empty if it is safe now."""
     if not state.voters:
-        return "etcd to answer"
+        return for_health("etcd to answer")
     if state.learners:
-        return f"etcd member {state.learners[0].name or state.learners[0].id} to become a voter"
+        return for_health(f"etcd member {state.learners[0].name or state.learners[0].id} to become a voter")
     unhealthy = sorted(m.name for m in state.voters if m.name not in state.healthy)
     if state.healthy_voters == len(state.voters) == 1:
         return ""  # The second member adds no fault tolerance, but it is the only way from one member to three.
     after = len(state.voters) + 1
     if state.healthy_voters < _majority(after):
         counts = f"{state.healthy_voters} of {len(state.voters)} are healthy, one more member needs {_majority(after)} of {after}"
-        return f"more healthy etcd members: {counts} (unhealthy: {', '.join(unhealthy)})"
+        return for_health(f"more healthy etcd members: {counts} (unhealthy: {', '.join(unhealthy)})")
     return ""
 
 

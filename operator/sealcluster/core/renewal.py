@@ -6,6 +6,7 @@ import statistics
 
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import for_person
 
 SHARE = 2 / 3
 """Part of a certificate's life after which it is renewed. The rest is time to repair whatever prevents the renewal."""
@@ -30,7 +31,8 @@ def wrong_clock(view: ClusterView) -> str:
     error = clock_error(view)
     if abs(error) <= MAX_SKEW:
         return ""
-    return f"the operator's clock to be right: it is {abs(error):.0f} s {'behind' if error > 0 else 'ahead of'} the control-plane hosts' clocks"
+    relation = "behind" if error > 0 else "ahead of"
+    return for_person(f"the operator's clock to be right: it is {abs(error):.0f} s {relation} the control-plane hosts' clocks")
 
 
 def is_due(view: ClusterView, renewal: float | None) -> bool:

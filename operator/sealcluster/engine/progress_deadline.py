@@ -8,6 +8,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
+from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
 
 DEADLINE = 600.0
 """Seconds without progress."""
@@ -38,6 +39,9 @@ class ProgressDeadline:
             self._plan, self._progress_at = plan, view.monotonic
         if view.monotonic - self._progress_at < DEADLINE:
             return ()
+        cycle = cycle_of_waits(plans, running)
+        if cycle and not any(problem.terminal for problem in problems):
+            return (_deadlock(cycle),)
         waiting = [a for plan in plans.values() for a in plan.actions if a.waiting_for and not _explained(a, problems)]
         first = [a for a in waiting if a.watch] or waiting
         return tuple(_problem(a, phases[a.phase]) for a in first if a.phase == first[0].phase)
@@ -55,6 +59,12 @@ def _explained(action: Action, problems: tuple[Problem, ...]) -> bool:
         return bool(problems)
     involved = {action.host, *action.watch, action.waiting_on}
     return any(p.cluster or p.host in involved for p in problems)
+
+
+def _deadlock(cycle: tuple[Action, ...]) -> Problem:
+    remedy = "take back the latest edit or request, and make it again when the cluster is Ready; please report this message as a bug"
+    text = f"steps wait for each other: {describe_cycle(cycle)}"
+    return Problem(Reason.WAIT_TIMED_OUT, text, phase=cycle[0].phase, remedy=remedy, cluster=True)
 
 
 def _problem(action: Action, phase: Phase) -> Problem:

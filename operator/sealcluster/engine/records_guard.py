@@ -20,7 +20,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.key_reader import TIMEOUT, KeyReader
 from sealcluster.engine.observer import Observer
 from sealcluster.phases import Phase
-from sealcluster.rules import generations, what_ran
+from sealcluster.rules import generations, waits, what_ran
 from sealcluster.rules.take_over import before_import
 
 log = logging.getLogger("sealcluster.engine")
@@ -87,7 +87,7 @@ class RecordsGuard:
         if state.from_backup and may_write:
             return await self._continue(view, newer)
         if not self._keys.complete(view) or (state.from_backup and not can_tell):
-            return self._hold(view, Hold("a control-plane host to confirm the records"))
+            return self._hold(view, Hold(waits.for_connection("a control-plane host to confirm the records")))
         if what_ran.must_return(view) and not self._store.read_only:
             return await self._update(what_ran.in_force)
         return self._hold(view, what_ran.wrong_version(view))

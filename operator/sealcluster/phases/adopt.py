@@ -30,6 +30,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
+from sealcluster.rules import waits
 from sealcluster.rules.conversion import PREPARE_JOB, needs_preparation, obstacles, prepare_job, reason_not_to_prepare
 from sealcluster.rules.disruption import max_unavailable
 from sealcluster.rules.etcd_snapshots import SCHEDULED_JOB
@@ -64,14 +65,14 @@ class Adopt(Phase):
         if not view.adopted:
             return self._conversion(view)
         if not view.initialized:
-            silent = next((f"{h.name} to answer" for h in view.desired if h.facts is None), "")
+            silent = next((waits.answer(h.name) for h in view.desired if h.facts is None), "")
             return PhasePlan((Action(self.name, ADOPT, why="spec.adopt asks for it", waiting_for=silent),), total=len(view.desired))
         actions = []
         for host in (h for h in view.desired if h.facts is not None):
             if view.spec.images and host.entry is None and view.node(host) is None:
                 continue  # it joins after the conversion
             if host.entry is None or not (ours(view, host) and host.done(JOIN_JOB)):
-                waiting_for = "" if view.leader is not None else "an API server"
+                waiting_for = "" if view.leader is not None else waits.for_health("an API server")
                 actions.append(Action(self.name, ADD, host.name, "it is not on record", waiting_for))
             elif host.entry != _entry(view, host):
                 actions.append(Action(self.name, UPDATE, host.name, "how to reach it has changed"))
@@ -92,7 +93,9 @@ class Adopt(Phase):
             if needs_preparation(view, host):
                 waiting_for = reason_not_to_prepare(view, host)
                 if not waiting_for and host.name not in busy and not view.failing(host):
-                    waiting_for = f"{busy[0]} to be prepared" if len(busy) >= max_unavailable(view) else ""
+                    waiting_for = (
+                        waits.for_step(f"{busy[0]} to be prepared", self.name, busy[0]) if len(busy) >= max_unavailable(view) else ""
+                    )
                     busy.append(host.name)
                 actions.append(Action(self.name, PREPARE, host.name, "it is foreign", waiting_for, job=PREPARE_JOB))
             elif host.done(INIT_SCRIPT):
@@ -190,10 +193,10 @@ def _reason_not_to_convert(view: ClusterView) -> str:
     if away := next((h.name for h in hosts if h.facts is None or h.leaving), ""):
         return f"{away} to {'leave' if view.hosts[away].leaving else 'answer'}"
     if not all(view.desired_images(h) for h in hosts):
-        return "the cluster images"
+        return waits.CLUSTER_IMAGES
     if missing_approval(view, Adopt.name) or closed_window(view, Adopt.name):
         return "its approval" if missing_approval(view, Adopt.name) else "a maintenance window"
-    return "" if view.leader is not None else "an API server"
+    return "" if view.leader is not None else waits.for_health("an API server")
 
 
 async def _convert(context: Context, view: ClusterView) -> None:

@@ -26,6 +26,7 @@ from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.variables import expand
+from sealcluster.rules import waits
 from sealcluster.rules.applications import installs_tool, sealos_call
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.environment import application_env, host_env
@@ -39,7 +40,7 @@ from sealcluster.rules.rootfs_files import application_files
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
 INSTALL = ActionType("install", "install {subject}", Stops.NOTHING)
 
-KUBE_PROXY_START = "kube-proxy to start"
+KUBE_PROXY_START = waits.for_health("kube-proxy to start")
 """What the pod network waits for."""
 KUBE_PROXY_PORT = 10256
 """Port of kube-proxy's health check."""
@@ -84,7 +85,7 @@ class ApplicationImages(Phase):
                 problems.append(refusal)
             else:
                 actions.append(self._action(view, image, previous))
-            previous = f"image {image.name}, which comes first"
+            previous = waits.for_step(f"image {image.name}, which comes first", self.name, image.name)
         return PhasePlan(tuple(actions), tuple(problems), done=done, total=total)
 
     def _action(self, view: ClusterView, image: ImageInfo, previous: str) -> Action:
@@ -125,7 +126,7 @@ class ApplicationImages(Phase):
         host = view.hosts.get(record.host) if record is not None and record.rc == STARTED else None
         if host is None or host.facts is not None or host.unreachable_for >= EXPIRY:
             return ""
-        return f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there"
+        return waits.for_time(f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there", host.name)
 
     @staticmethod
     def _runner(view: ClusterView, image: ImageInfo) -> HostView | None:
@@ -147,17 +148,17 @@ class ApplicationImages(Phase):
         if not view.initialized or view.leader is None:
             return REACHABLE_API_SERVER
         if view.updates.outdated_control_plane:
-            return f"{view.updates.outdated_control_plane} to be updated"
+            return waits.update(view.updates.outdated_control_plane)
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
-            return f"Kubernetes {view.destination}"
+            return waits.for_step(f"Kubernetes {view.destination}", "rollout")
         early = _needed_for_network(view, image)
         if not early or not _services_work(view, view.leader):
             joining = _needed(view, _joining(view))
             if joining:
-                return KUBE_PROXY_START if early else f"{joining[0].name} to join"
+                return KUBE_PROXY_START if early else waits.join(joining[0])
         registry = view.registry
         if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
-            return "the registry to hold the images"
+            return waits.for_step("the registry to hold the images", "distribute-registry")
         return ""
 
     @staticmethod

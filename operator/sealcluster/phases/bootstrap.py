@@ -8,6 +8,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RES
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import CHECK, INIT_CRI, bootstrapped, script_job, script_ran
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves, rootfs_ready
@@ -35,9 +36,9 @@ class Bootstrap(Phase):
                 done += 1
                 continue
             script = self._next(view, host)
-            waiting_for = "" if rootfs_ready(view, host) else "the root file system"
+            waiting_for = "" if rootfs_ready(view, host) else waits.ITS_ROOTFS
             if not waiting_for and _awaits_reset(view, host):
-                waiting_for = "the clean-up after kubeadm's failure"
+                waiting_for = waits.for_time("the clean-up after kubeadm's failure")
             if not waiting_for and script != CHECK and host.facts is not None:
                 waiting_for = self._waiting_for(view, host)
             actions.append(Action(self.name, RUN, host.name, "it has not run yet", waiting_for, subject=script, job=script))
@@ -46,10 +47,10 @@ class Bootstrap(Phase):
     @staticmethod
     def _waiting_for(view: ClusterView, host: HostView) -> str:
         if not hosts_file_written(view, host):
-            return "its entries in /etc/hosts"
+            return waits.ITS_HOSTS_FILE
         registry = view.registry
         if registry is None or not registry_serves(view, registry) or not tree_ready(view, registry):
-            return f"the registry on {registry.name}" if registry else "a registry host"
+            return waits.registry(registry.name) if registry else waits.for_person("a registry host")
         return ""
 
     @staticmethod

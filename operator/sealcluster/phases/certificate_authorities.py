@@ -8,6 +8,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.encryption import missing_keys, restore_keys
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.preflight import blockers, preflight
@@ -33,7 +34,8 @@ class CertificateAuthorities(Phase):
             return PhasePlan(problems=(self._missing(view),), total=1)
         checks = preflight(view)
         fit = any(h.facts is not None and not blockers(checks, h.name) for h in view.control_plane)
-        waiting_for = "" if fit and view.rootfs is not None else "a control-plane host that passes preflight, and the cluster images"
+        needed = waits.for_step("a control-plane host that passes preflight, and the cluster images", "pull-images")
+        waiting_for = "" if fit and view.rootfs is not None else needed
         return PhasePlan((Action(self.name, CREATE, why="the cluster has none", waiting_for=waiting_for),), total=1)
 
     def _missing(self, view: ClusterView) -> Problem:

@@ -19,6 +19,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.certificates import (
     API_SERVER_JOB,
     CONTROLLERS_JOB,
@@ -92,7 +93,9 @@ class Certificates(Phase):
                 done += host.entry is not None and host.facts is None and view.joined(host)
                 continue
             if view.pki is not None and view.initialized and view.joined(host):
-                found = () if host.name in changing else self._renewal(view, host)
+                # The change of authorities needs a host that works, so what it lacks for that comes first.
+                postponed = host.name in changing and not host.missing_certificates
+                found = () if postponed else self._renewal(view, host)
             else:
                 ready = view.state.restore.running or certificates_ready(view, host)
                 found = () if ready else self._issue(view, host)
@@ -103,9 +106,9 @@ class Certificates(Phase):
     def _issue(self, view: ClusterView, host: HostView) -> tuple[Action, ...]:
         waiting_for = ""
         if view.pki is None:
-            waiting_for = "the certificate authorities"
+            waiting_for = waits.AUTHORITIES
         elif not _has_rootfs(view, host):
-            waiting_for = "the root file system"
+            waiting_for = waits.ITS_ROOTFS
         return (Action(self.name, ISSUE, host.name, _missing(host.missing_certificates), waiting_for, parallel=self.name),)
 
     def _renewal(self, view: ClusterView, host: HostView) -> tuple[Action, ...]:
@@ -158,7 +161,7 @@ class Certificates(Phase):
         ready.sort(key=lambda a: (a.host not in running, is_stopping(view, view.hosts[a.host]), a.type is RENEW))
         first = next(iter(running), ready[0].host if ready else "")
         waiting = [a for a in ready if a.host != first]
-        return tuple(replace(a, waiting_for=f"the certificates of {first}") if a in waiting else a for a in actions)
+        return tuple(replace(a, waiting_for=waits.certificates(first)) if a in waiting else a for a in actions)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Request, sign and install, or restart."""
@@ -169,7 +172,9 @@ class Certificates(Phase):
             await context.executor.run(host.name, _restart_job(host, action.type), reason=Reason.CERTIFICATE_FAILED)
             return
         config = request_config(view, host)
-        job = Job(REQUESTS_JOB, digest(config), GenerateCSRs(paths.rootfs(view.name), config, authority_files(pki)), timeout=120)
+        # Other authorities come only with a restart of the control plane. Until then, the link makes new certificates valid.
+        authorities = () if host in hosts_with_old_authorities(view) and action.type is RENEW else authority_files(pki)
+        job = Job(REQUESTS_JOB, digest(config), GenerateCSRs(paths.rootfs(view.name), config, authorities), timeout=120)
         requests = parse_requests((await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)).output)
         if action.type is RENEW:
             names = outdated(view, host)
@@ -214,9 +219,9 @@ def _reason_not_to_renew(view: ClusterView, host: HostView) -> str:
     # The images may add names to the certificates, and an update replaces the kubeadm that makes the requests.
     settled = bool(view.adopted or view.desired_images(host)) and host.name not in view.updates.updating
     if not settled and not _has_rootfs(view, host):
-        return "the root file system"
+        return waits.ITS_ROOTFS
     if not host.missing_certificates and host.name not in view.cluster.ready_control_plane:
-        return "its API server"
+        return waits.ITS_API_SERVER
     return reason_not_to_disrupt(view, host, RESTART.stops)
 
 

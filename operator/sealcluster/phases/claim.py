@@ -12,6 +12,7 @@ from sealcluster.core.ops import Claim, Job
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.firewall import before_new_hosts
 from sealcluster.rules.inventory import current_entry, new_entry
@@ -27,6 +28,9 @@ class ClaimHosts(Phase):
     name = "claim"
     title = "claiming hosts"
     cancel_on_deletion = False
+    # A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
+    during_restore = True
+    acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Reachable hosts that passed preflight and are not ours yet, and entries of the inventory that are out of date."""
@@ -40,13 +44,14 @@ class ClaimHosts(Phase):
                 continue
             if self._claimed(view, host):
                 done += 1
-                if view.images_for(host) and host.entry != current_entry(view, host):
+                if host.entry != current_entry(view, host):
                     actions.append(Action(self.name, UPDATE, host.name, "how to reach or clean it has changed"))
-            elif host.name not in out:
+            elif host.name not in out and not host.maintenance and not view.state.restore.running:
                 # A host that old records lack may be part of the cluster, and wait for its update.
-                waiting_for = firewalls if view.desired_images(host) else "the cluster images"
+                waiting_for = firewalls if view.desired_images(host) else waits.CLUSTER_IMAGES
                 actions.append(Action(self.name, CLAIM, host.name, "it belongs to no cluster", waiting_for))
-        return PhasePlan(tuple(actions), done=done, total=len(view.desired))
+        left_out = sum(h.maintenance and h.name in free for h in view.desired)
+        return PhasePlan(tuple(actions), done=done, total=len(view.desired) - left_out)
 
     @staticmethod
     def _claimed(view: ClusterView, host: HostView) -> bool:

@@ -11,6 +11,7 @@ from sealcluster.core.paths import ADDRESS_FILES
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.control_plane_address import address_job, is_ours, service_runs
 
@@ -36,13 +37,17 @@ class ControlPlaneAddress(Phase):
         first = min(missing, key=lambda h: (h.maintenance, self.key(h.name, INSTALL) in view.failures), default=None)
         actions = []
         for host in missing:
-            waiting_for = "" if certificates_ready(view, host) else "its certificates"
+            waiting_for = "" if certificates_ready(view, host) else waits.ITS_CERTIFICATES
             if first is not None and host is not first and not is_ours(view):
-                waiting_for = f"{first.name} to find the address unused"
+                waiting_for = waits.for_step(f"{first.name} to find the address unused", self.name, first.name)
             actions.append(Action(self.name, INSTALL, host.name, "the service does not run there", waiting_for, watch=(host.name,)))
         if hosts and not missing and not view.cluster.address_serves:
             watch = tuple(h.name for h in hosts)
-            actions.append(Action(self.name, WAIT, why="no API server answers there", waiting_for="the address to answer", watch=watch))
+            actions.append(
+                Action(
+                    self.name, WAIT, why="no API server answers there", waiting_for=waits.for_health("the address to answer"), watch=watch
+                )
+            )
         return PhasePlan(tuple(actions), done=len(hosts) - len(missing), total=len(view.control_plane))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

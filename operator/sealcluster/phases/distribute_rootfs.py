@@ -21,6 +21,7 @@ from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs,
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.distribute_rootfs import (
     EXCHANGE_JOB,
     FETCH_JOB,
@@ -88,7 +89,7 @@ class DistributeRootfs(Phase):
         if registry is None or not self._can_download(view, host, registry):
             return Action(self.name, SEND, host.name, why, upload=True)
         offered = registry.done("registry-parts", parts_digest(view, host)) and registry_serves(view, registry)
-        return Action(self.name, FETCH, host.name, why, "" if offered else f"the registry on {registry.name}", job=FETCH_JOB)
+        return Action(self.name, FETCH, host.name, why, "" if offered else waits.registry(registry.name), job=FETCH_JOB)
 
     def _offer(self, view: ClusterView, ring: Sequence[str]) -> Action:
         why = f"{len(ring) - 1} hosts lack it, and download it from here and from one another"
@@ -98,7 +99,11 @@ class DistributeRootfs(Phase):
         more = f" and {len(found) - 3} more" if len(found) > 3 else ""
         why = f"the host lacks parts of the images; it gets them from {', '.join(found[:3])}{more}"
         registry = view.registry
-        waiting_for = "" if registry is None or _offers(registry) else f"{registry.name} to offer them"
+        waiting_for = (
+            ""
+            if registry is None or _offers(registry)
+            else waits.for_step(f"{registry.name} to offer them", self.name, registry.name, OFFER.name)
+        )
         return Action(self.name, EXCHANGE, host.name, why, waiting_for, job=EXCHANGE_JOB, sources=found)
 
     def _can_download(self, view: ClusterView, host: HostView, registry: HostView) -> bool:

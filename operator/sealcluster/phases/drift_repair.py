@@ -19,6 +19,7 @@ from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import (
     CONTROL_PLANE,
     COPIES,
@@ -71,9 +72,9 @@ class DriftRepair(Phase):
         """API servers must not start while somebody restores etcd, on whatever host."""
         waiting_for = ""
         if without_etcd:
-            waiting_for = f"etcd's manifest on {without_etcd[0]}"
+            waiting_for = waits.for_person(f"etcd's manifest on {without_etcd[0]}", without_etcd[0])
         elif any(host.unchanged_for.get(name, 0.0) < PATIENCE for name in missing):
-            waiting_for = f"somebody to put them back, for {PATIENCE / 60:.0f} minutes"
+            waiting_for = waits.for_time(f"somebody to put them back, for {PATIENCE / 60:.0f} minutes")
         why = f"missing: {', '.join(missing)}"
         return Action(self.name, RESTORE, host.name, why, waiting_for, watch=(host.name, *without_etcd))
 

@@ -44,6 +44,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.after_restore import REFRESH_JOB, delete_former_nodes, encrypt_secrets, refresh_configuration
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.phases.steps.requests import record_refusal
+from sealcluster.rules import waits
 from sealcluster.rules.after_restore import next_refresh, pending_after_restore
 from sealcluster.rules.etcd_restore import (
     ETCD_RESTORE,
@@ -66,7 +67,7 @@ from sealcluster.rules.etcd_restore import (
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
 from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
-from sealcluster.rules.node_addresses import must_move
+from sealcluster.rules.node_addresses import cannot_stay
 from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 from sealcluster.rules.restore_checks import (
     earlier_version,
@@ -139,6 +140,7 @@ class EtcdRestore(Phase):
             return replace(plan, actions=actions, problems=(_refused(view, *found), *plan.problems))
         begin = Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=_before_begin(view, request))
         if begin.waiting_for:
+            begin = replace(begin, repairs=not etcd_state(view).healthy)
             return replace(plan, actions=(*plan.actions, begin))
         return PhasePlan((begin,), total=1)
 
@@ -186,11 +188,11 @@ def _refused(view: ClusterView, why: str, remedy: str) -> Problem:
 def _before_begin(view: ClusterView, request: str) -> str:
     no_images = view.problems or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
     if not (view.state.restore.running or view.images or not view.spec.images or no_images):
-        return "the cluster images"  # they tell whether the control plane returns to an earlier version
-    if moving := next((h.name for h in view.control_plane if must_move(view, h) and not h.maintenance), ""):
-        return f"{moving} to move to its new address"
+        return waits.CLUSTER_IMAGES  # they tell whether the control plane returns to an earlier version
+    if moving := next((h.name for h in view.control_plane if cannot_stay(view, h) and not h.maintenance), ""):
+        return waits.for_step(f"{moving} to move to its new address", "move-hosts", moving, "move")
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
-        return "the data of the running restore to be in place"
+        return waits.for_time("the data of the running restore to be in place")
     return newer_kubelet(view) if earlier_version(view, request) else ""
 
 
@@ -247,15 +249,15 @@ def _replace(view: ClusterView, source: HostView | None) -> PhasePlan:
     changing = next((h.name for h in hosts if running_job(h, *ETCD_JOBS)), "")
     waiting_for = ""
     if silent or source is None or source.facts is None:
-        waiting_for = f"{silent or parse_request(record.request)[0]} to answer"
+        waiting_for = waits.answer(silent or parse_request(record.request)[0])
     elif changing:
-        waiting_for = f"the etcd change on {changing}"
+        waiting_for = waits.etcd_change(changing)
     actions = []
     for kind, where in ((PREPARE, staying), (STOP, hosts), (RETURN, staying if record.version else [])):
         left = [h.name for h in where if h.facts is not None and not has_done(view, h, _JOBS[kind])]
         actions += [_action(view, kind, name, f"{record.request} is restored", waiting_for) for name in left]
         if left and not waiting_for:
-            waiting_for = f"{left[0]} to {kind.title}"
+            waiting_for = waits.for_step(f"{left[0]} to {kind.title}", ETCD_RESTORE, left[0], kind.name)
     actions.append(_action(view, RESTORE, parse_request(record.request)[0], "it was requested", waiting_for))
     stopped = sum(has_done(view, h, STOP_JOB) for h in hosts)
     return PhasePlan(tuple(actions), done=stopped, total=2 * len(hosts))
@@ -267,17 +269,17 @@ def _join(view: ClusterView, source: HostView) -> PhasePlan:
     hosts, etcd = members(view), source.facts.etcd
     total = 2 * len(hosts)
     if etcd is None or etcd.cluster_id != view.state.init.etcd_cluster_id:
-        waiting_for = f"etcd on {source.name}" if etcd is None else ""
+        waiting_for = waits.for_health(f"etcd on {source.name}", source.name) if etcd is None else ""
         return PhasePlan((_action(view, RECORD, "", "it has a new cluster ID", waiting_for),), done=len(hosts), total=total)
     back = [h for h in hosts if h.leaving and h is not source and not out_of_reach(h) and _runs_old_etcd(view, h)]
     actions = [_action(view, STOP, h.name, "it was lost, and is back with the old data") for h in back]
     steps = [(h, step) for h in hosts if h is not source and not h.leaving and (step := _join_step(view, h))]
     for host, kind in steps:
-        waiting_for = "" if etcd_state(view).voters else f"etcd on {source.name}"
+        waiting_for = "" if etcd_state(view).voters else waits.for_health(f"etcd on {source.name}", source.name)
         if host is not steps[0][0]:
-            waiting_for = f"{steps[0][0].name} to join"
+            waiting_for = waits.for_step(f"{steps[0][0].name} to join", ETCD_RESTORE, steps[0][0].name)
         elif host.facts is None:
-            waiting_for = f"{host.name} to answer"
+            waiting_for = waits.answer(host.name)
         where, subject = (host.name, "") if kind is START else (source.name, host.name)
         actions.append(_action(view, kind, where, "it is no member of the restored etcd", waiting_for, subject))
     if not actions:

@@ -22,6 +22,7 @@ from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.host_removal import ours
@@ -60,9 +61,8 @@ class InitControlPlane(Phase):
             return PhasePlan(problems=(_record_too_old(view, existing),), total=1)
         host = view.init_host
         if host is None or host.facts is None:
-            return PhasePlan(
-                (Action(self.name, KUBEADM_INIT, why="the cluster does not exist", waiting_for="a reachable control-plane host"),), total=1
-            )
+            any_host = waits.for_connection("a reachable control-plane host")
+            return self._one(Action(self.name, KUBEADM_INIT, why="the cluster does not exist", waiting_for=any_host))
         record = view.state.init
         tried = host.facts.journal.get(INIT_JOB)
         this = init_digest(view.state.cluster_id, record.attempt)
@@ -93,12 +93,12 @@ class InitControlPlane(Phase):
     @staticmethod
     def _waiting_for(view: ClusterView, host: HostView) -> str:
         if not certificates_ready(view, host):
-            return "its certificates"
+            return waits.ITS_CERTIFICATES
         if not bootstrapped(view, host):
-            return "its bootstrap"
+            return waits.ITS_BOOTSTRAP
         if not hosts_file_written(view, host):
-            return "its entries in /etc/hosts"
-        return "" if pulled_or_failed(view, host) else "its container images"
+            return waits.ITS_HOSTS_FILE
+        return "" if pulled_or_failed(view, host) else waits.ITS_CONTAINER_IMAGES
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Each of the three is safe to repeat after a crash at any point."""
@@ -205,4 +205,4 @@ def _record_too_old(view: ClusterView, host: HostView) -> Problem:
 
 
 def _answers(host: HostView) -> str:
-    return "" if host.facts is not None and host.facts.etcd is not None and host.facts.etcd.cluster_id else "etcd to answer"
+    return "" if host.facts is not None and host.facts.etcd is not None and host.facts.etcd.cluster_id else waits.ETCD

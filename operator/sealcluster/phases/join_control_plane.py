@@ -14,6 +14,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, etcd_lock, remove_member
 from sealcluster.phases.steps.join import RESET, join, reset
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
@@ -47,7 +48,8 @@ class JoinControlPlane(Phase):
         missing = [h for h in view.control_plane if not view.joined(h) and h.name != (view.state.init.host if not view.initialized else "")]
         claimed = [h for h in missing if h.done(CLAIM_JOB)]
         if not view.initialized:
-            return PhasePlan(tuple(Action(self.name, JOIN, h.name, WHY, "kubeadm init") for h in claimed), done=len(joined), total=total)
+            init = waits.for_step("kubeadm init", "init-control-plane")
+            return PhasePlan(tuple(Action(self.name, JOIN, h.name, WHY, init) for h in claimed), done=len(joined), total=total)
         candidates = [h for h in claimed if not h.maintenance]
         joining = [h for h in missing if self._joining(view, h)]
         problems = (problem for host in candidates if host not in joining for problem in self._refused(view, host))
@@ -63,11 +65,11 @@ class JoinControlPlane(Phase):
             watch = (host.name, *(h.name for h in view.joined_control_plane))
             if not waiting_for and kind is not RESET:
                 if first not in ("", host.name):
-                    waiting_for, watch = f"{first} to join", ()  # the end of that join is observed anyway
+                    waiting_for, watch = waits.for_step(f"{first} to join", self.name, first), ()  # the end of that join is observed anyway
                 elif holder:
                     waiting_for, watch = waiting_for_holder(holder), ()
                 elif removing:
-                    waiting_for, watch = f"the etcd change on {removing}", (removing,)
+                    waiting_for, watch = waits.etcd_change(removing), (removing,)
                 elif not self._backing_off(view, host):
                     first = host.name
             yield self._action(view, host, kind, WHY, waiting_for, watch)
@@ -116,19 +118,19 @@ class JoinControlPlane(Phase):
             return JOIN, ""
         dead = dead_members(view)
         if dead:
-            return JOIN, f"the removal of the etcd member of {dead[0].name}"
+            return JOIN, waits.for_step(f"the removal of the etcd member of {dead[0].name}", "remove-hosts", dead[0].name)
         if member_of(view, host) is not None:
             return DROP, "" if view.leader else REACHABLE_API_SERVER
         if any(a.type is REMOVE_MEMBER for a in view.running.values()):
-            return JOIN, "another etcd change"
+            return JOIN, waits.for_time("another etcd change")
         if change := waiting_for_cluster(view, host):
             return JOIN, change
         if not bootstrapped(view, host):
-            return JOIN, "its bootstrap"
+            return JOIN, waits.ITS_BOOTSTRAP
         if not certificates_ready(view, host):
-            return JOIN, "its certificates"
+            return JOIN, waits.ITS_CERTIFICATES
         if not pulled_or_failed(view, host):
-            return JOIN, "its container images"
+            return JOIN, waits.ITS_CONTAINER_IMAGES
         if view.leader is None:
             return JOIN, REACHABLE_API_SERVER
         if closed_ports(view, host):
@@ -140,7 +142,7 @@ class JoinControlPlane(Phase):
         """An interrupted join may have made the host a voter. Then its member is removed in order before its data are wiped."""
         etcd = etcd_state(view)
         if not etcd.voters:
-            return RESET, "etcd to answer"
+            return RESET, waits.ETCD
         member = member_of(view, host)
         if member is None or member.learner:
             return RESET, ""

@@ -9,6 +9,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.join import RESET, join, reset
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.join import must_reset, waiting_for_cluster
@@ -55,11 +56,11 @@ class JoinWorkers(Phase):
         if change := waiting_for_cluster(view, host):
             return change
         if not bootstrapped(view, host):
-            return "its bootstrap"
+            return waits.ITS_BOOTSTRAP
         if not hosts_file_written(view, host):
-            return "its entries in /etc/hosts"
+            return waits.ITS_HOSTS_FILE
         if not pulled_or_failed(view, host):
-            return "its container images"
+            return waits.ITS_CONTAINER_IMAGES
         return CLOSED_PORTS if closed_ports(view, host) else ""
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -20,6 +20,7 @@ from sealcluster.core.renewal import wrong_clock
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import renew_kubelet
+from sealcluster.rules import waits
 from sealcluster.rules.certificates import KUBELET_TRUST_JOB, kubelet_expired, kubelet_fell_back, successor_digest
 
 APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING)
@@ -59,7 +60,8 @@ class KubeletCertificates(Phase):
                 continue
             if _own(host, request) or _outdated(view, host, request):
                 why = "its kubelet asks for it"
-                waiting_for = "" if _own(host, request) or _reported(view, host) else "its kubelet to report its addresses"
+                known = _own(host, request) or _reported(view, host)
+                waiting_for = "" if known else waits.for_health("its kubelet to report its addresses", host.name)
                 actions[host.name] = Action(self.name, APPROVE, host.name, why, waiting_for, parallel=self.name)
             else:
                 problems[host.name] = self._foreign(host, request)

@@ -17,6 +17,7 @@ from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
+from sealcluster.rules import waits
 from sealcluster.rules.conversion import prepared
 from sealcluster.rules.load_balancer import (
     EXTERNAL,
@@ -57,7 +58,8 @@ class LoadBalancer(Phase):
             if own and (interrupted or not balancer_written(view, host)):
                 actions.append(Action(self.name, WRITE, host.name, "its list of API servers differs", job=WRITE_JOB))
             elif own and not balancer_answers(view, host):
-                actions.append(Action(self.name, WAIT, host.name, "its pod is starting", "the load balancer to answer", watch=(host.name,)))
+                waiting_for = waits.for_health("the load balancer to answer", host.name)
+                actions.append(Action(self.name, WAIT, host.name, "its pod is starting", waiting_for, watch=(host.name,)))
                 if host.facts is not None and host.facts.balancer_crash:
                     message = f"starting the load balancer on {host.name}: {host.facts.balancer_crash}"
                     problems.append(Problem(Reason.ENDPOINT_UNREACHABLE, message, host.name, self.name, _CRASH_REMEDY, terminal=False))

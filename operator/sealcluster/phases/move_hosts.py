@@ -23,11 +23,12 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import etcd_lock
-from sealcluster.rules.etcd_restore import members
+from sealcluster.rules import waits
+from sealcluster.rules.etcd_restore import ETCD_RESTORE, members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of, ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
-from sealcluster.rules.node_addresses import MOVE_JOB, address_problems, at_rest, moved_from, must_move, redirects
+from sealcluster.rules.node_addresses import MOVE_JOB, address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
 
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
 REDIRECT = ActionType("redirect", "lead etcd to the new addresses of its members", Stops.NOTHING)
@@ -94,31 +95,36 @@ class MoveHosts(Phase):
 def _moves(view: ClusterView, waiting: list[HostView], moved: list[HostView]) -> Iterator[Action]:
     """Hosts whose move has begun come first, then those that are cut off, then the control plane."""
     ahead = [h.name for h in moved if not view.failing(h)]
-    for host in sorted(waiting, key=lambda h: (not moved_from(h), not _cut_off(view, h), not h.is_control_plane)):
+    for host in sorted(waiting, key=lambda h: (not moved_from(h), not cut_off(view, h), not h.is_control_plane)):
         waiting_for = _preparation(view, host)
-        if not waiting_for and not _cut_off(view, host) and not moved_from(host):
-            waiting_for = f"{ahead[0]} to move" if ahead else "" if view.cluster.reachable else REACHABLE_API_SERVER
+        if not waiting_for and not cannot_stay(view, host):
+            waiting_for = _turn(view, ahead)
         if not view.failing(host):
             ahead.append(host.name)
         target = ", ".join(view.wanted_ips(host))
-        yield _action(view, MOVE, host.name, _what_restarts(view, host), waiting_for, subject=target, job=MOVE_JOB)
+        move = _action(view, MOVE, host.name, _what_restarts(view, host), waiting_for, subject=target, job=MOVE_JOB)
+        yield replace(move, repairs=cut_off(view, host))
 
 
-def _cut_off(view: ClusterView, host: HostView) -> bool:
-    """True if the host has lost an address with which it runs."""
-    return host.facts is not None and not host.facts.addresses.issuperset(view.ips(host))
+def _turn(view: ClusterView, ahead: list[str]) -> str:
+    """Return what a host waits for that still works at its former address."""
+    if view.state.restore.running:
+        return waits.for_step("the restore of etcd to end", ETCD_RESTORE)
+    if ahead:
+        return waits.for_step(f"{ahead[0]} to move", MoveHosts.name, ahead[0])
+    return "" if view.cluster.reachable else REACHABLE_API_SERVER
 
 
 def _preparation(view: ClusterView, host: HostView) -> str:
     closed = (h.name for h in (host, *view.joined_control_plane) if opening(view, h) and not view.failing(h))
     if name := next(closed, ""):
-        return f"the firewall of {name} to open"
+        return waits.firewall(name)
     if not host.is_control_plane:
         return ""
     silent = next((h.name for h in members(view) if h.facts is None and not h.maintenance), "")
     if silent and not etcd_state(view).healthy:
-        return f"{silent} to answer"
-    return "its certificates" if host.missing_certificates else ""
+        return waits.answer(silent)
+    return waits.ITS_CERTIFICATES if host.missing_certificates else ""
 
 
 def _what_restarts(view: ClusterView, host: HostView) -> str:
@@ -146,11 +152,11 @@ def _finishes(view: ClusterView, moved: list[HostView]) -> Iterator[Action]:
         node = view.node(host)
         waiting_for = ""
         if _unknown_to_etcd(view, host):
-            waiting_for = "etcd to know its new address"
+            waiting_for = waits.for_step("etcd to know its new address", MoveHosts.name, action=UPDATE_MEMBER.name)
         elif host.is_control_plane and host.name not in view.cluster.ready_control_plane:
-            waiting_for = "its API server to answer"
+            waiting_for = waits.ITS_API_SERVER_TO_ANSWER
         elif node is None or not node.addresses.issuperset(view.ips(host)):
-            waiting_for = "its Node to have the new address"
+            waiting_for = waits.for_health("its Node to have the new address", waits.OWN_HOST)
         yield _action(view, FINISH, host.name, "it has moved", waiting_for, job=PODS_JOB)
 
 
@@ -169,7 +175,7 @@ def _redirects(view: ClusterView) -> Iterator[Action]:
     wanted, hosts = redirects(view), view.joined_control_plane
     begun = any(_redirected(h) for h in hosts) or (bool(wanted) and len(hosts) > 1 and not etcd_state(view).healthy)
     for host in hosts if begun else ():
-        at_home = ours(view, host) and not _cut_off(view, host) and not host.maintenance
+        at_home = ours(view, host) and not cut_off(view, host) and not host.maintenance
         if at_home and (wanted or _redirected(host)) and not host.done(REDIRECT_JOB, _redirect_digest(view, host)):
             kind, why = (REDIRECT, "it has no quorum without those that have moved") if wanted else (UNDO_REDIRECT, "it knows all members")
             yield _action(view, kind, host.name, why, job=REDIRECT_JOB)
@@ -205,11 +211,11 @@ def _member_update(view: ClusterView, moved: list[HostView]) -> Iterator[Action]
     if not able or any(action.type in (UPDATE_MEMBER, REDIRECT) for action in view.running.values()):
         return
     healthy = [h for h in view.joined_control_plane if h.name in etcd_state(view).healthy and not h.maintenance]
-    waiting_for = "" if healthy else "etcd to answer"
+    waiting_for = "" if healthy else waits.ETCD
     if busy := next((h.name for h in view.joined_control_plane if running_job(h, *ETCD_JOBS)), ""):
-        waiting_for = f"the etcd change on {busy}"
+        waiting_for = waits.etcd_change(busy)
     elif any(action.key not in view.failures for action in _redirects(view)):
-        waiting_for = "etcd's redirects"
+        waiting_for = waits.for_step("etcd's redirects", MoveHosts.name, action=REDIRECT.name)
     yield _action(view, UPDATE_MEMBER, (healthy or able)[0].name, "it has moved", waiting_for, subject=able[0].name, job=ETCD_JOB)
 
 

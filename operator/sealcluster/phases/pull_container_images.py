@@ -11,6 +11,7 @@ from sealcluster.core.ops import Job, RefreshImages
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import EXCHANGE_JOB, common_layers, rootfs_ready
@@ -48,7 +49,7 @@ class PullContainerImages(Phase):
         for host in view.desired if moved else ():
             has_images = host.facts is not None and (view.joined(host) or pulled(view, host))
             if has_images and not host.maintenance and not host.done(REFRESH_JOB, identity):
-                waiting_for = "" if hosts_file_written(view, host) else "its entries in /etc/hosts"
+                waiting_for = "" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE
                 yield Action(self.name, REFRESH, host.name, "their tags name other images now", waiting_for, job=REFRESH_JOB)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -26,6 +26,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
+from sealcluster.rules import waits
 from sealcluster.rules.disruption import cordoned, max_unavailable, reason_not_to_drain, set_aside, unavailable_hosts
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
@@ -148,7 +149,7 @@ class RemoveHosts(Phase):
             if not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR:
                 continue
             busy, limit = (control_plane, 1) if host.is_control_plane else (workers, max(1, max_unavailable(view)))
-            waiting_for = self._blind(view, host) or (f"{busy[0]} to join" if len(busy) >= limit else "")
+            waiting_for = self._blind(view, host) or (waits.join(view.hosts[busy[0]]) if len(busy) >= limit else "")
             busy.append(host.name)
             actions.append(Action(self.name, REJOIN, host.name, "its Node was deleted", waiting_for))
 
@@ -164,13 +165,13 @@ class RemoveHosts(Phase):
     def _etcd_busy(self, view: ClusterView, host: HostView, planned: list[Action], on: str) -> str:
         """etcd's members change one at a time: by a removal here, a join of ours, or a join that an earlier operator began."""
         if any(a.type is REMOVE_MEMBER and not a.waiting_for for a in planned):
-            return "the removal of another etcd member"
+            return waits.for_time("the removal of another etcd member")
         mine = self.key(on, REMOVE_MEMBER, host.name)
         if any(a.key != mine and (a.phase == JOIN_CONTROL_PLANE or a.type is REMOVE_MEMBER) for a in view.running.values()):
-            return "another etcd change"
+            return waits.for_time("another etcd change")
         busy = next((h.name for h in view.hosts.values() if h.is_control_plane and running_job(h, *ETCD_JOBS)), "")
         if busy:
-            return f"the etcd change on {busy}"
+            return waits.etcd_change(busy)
         holder = unreachable_holder(view)
         return waiting_for_holder(holder) if holder and holder != host.name else ""
 
@@ -197,7 +198,7 @@ class RemoveHosts(Phase):
             return Step(DELETE_NODE)
         problem = None if gone else not_clean(view, host, self.name)
         job = "" if gone else running_job(host)
-        return Step(RELEASE, f"its job {job} to end" if job else "", problem=problem)
+        return Step(RELEASE, waits.for_time(f"its job {job} to end") if job else "", problem=problem)
 
     def _next_reachable(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
         """The host answers and is ours."""
@@ -220,7 +221,7 @@ class RemoveHosts(Phase):
             return Step(CLEAN, *guard)
         job = running_job(host, *ETCD_JOBS) if host.was_control_plane else ""
         if job and view.initialized:
-            return Step(CLEAN, f"its job {job} to end")
+            return Step(CLEAN, waits.for_time(f"its job {job} to end"))
         return self._remove_member(view) if has_member and view.initialized else Step(CLEAN)
 
     @staticmethod
@@ -230,8 +231,9 @@ class RemoveHosts(Phase):
         if view.initialized or record.host != host.name:
             return ""
         if running_job(host, INIT_JOB):
-            return "kubeadm init to end"
-        return "the new cluster to be recorded" if host.done(INIT_JOB, init_digest(view.state.cluster_id, record.attempt)) else ""
+            return waits.for_time("kubeadm init to end")
+        succeeded = host.done(INIT_JOB, init_digest(view.state.cluster_id, record.attempt))
+        return waits.for_step("the new cluster to be recorded", "init-control-plane") if succeeded else ""
 
     @staticmethod
     def _remove_member(view: ClusterView) -> Step:
@@ -245,7 +247,7 @@ class RemoveHosts(Phase):
             return ""
         if view.leader is None or not view.cluster.reachable:
             return REACHABLE_API_SERVER
-        return "etcd to answer" if host.was_control_plane and not etcd_state(view).voters else ""
+        return waits.ETCD if host.was_control_plane and not etcd_state(view).voters else ""
 
     def _quorum_at_risk(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
         """A member whose host is only rebooting is no matter for a person."""

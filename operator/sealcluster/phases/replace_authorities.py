@@ -24,6 +24,7 @@ from sealcluster.core.state import RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import REQUEST_JOB, renew_kubelet
+from sealcluster.rules import waits
 from sealcluster.rules.certificates import (
     KUBELET_TRUST_JOB,
     RESTART_TIMEOUT,
@@ -48,7 +49,7 @@ RENEW = ActionType("renew", "renew the kubelet's certificates", Stops.NOTHING)
 RETIRE = ActionType("retire", "drop the former certificate authorities", Stops.NOTHING)
 TRUST = ActionType("trust", "change to the new certificate authorities", Stops.ETCD)
 
-END_OF_MAINTENANCE = "its maintenance to end"
+END_OF_MAINTENANCE = waits.for_person("its maintenance to end", waits.OWN_HOST)
 
 
 class ReplaceAuthorities(Phase):
@@ -79,8 +80,8 @@ class ReplaceAuthorities(Phase):
 
     def _retire(self, view: ClusterView) -> Action:
         """A host that joins or leaves at this moment may still need the former ones."""
-        waiting_for = next((f"{h.name} to leave" for h in view.leaving), "")
-        waiting_for = waiting_for or next((f"{h.name} to join" for h in view.desired if may_be_joining(view, h)), "")
+        waiting_for = next((waits.removal(h.name) for h in view.leaving), "")
+        waiting_for = waiting_for or next((waits.join(h) for h in view.desired if may_be_joining(view, h)), "")
         return Action(self.name, RETIRE, why="nothing needs them any more", waiting_for=waiting_for)
 
     def _renew(self, view: ClusterView, pki: PKI) -> PhasePlan:
@@ -113,13 +114,13 @@ class ReplaceAuthorities(Phase):
             if host.maintenance:
                 waiting_for = END_OF_MAINTENANCE
             elif host.facts is None:
-                waiting_for = "it to answer"
+                waiting_for = waits.ITS_ANSWER
             elif old:
-                waiting_for = f"the certificates of {old[0]}"
+                waiting_for = waits.certificates(old[0])
             elif unready not in ("", host.name):
-                waiting_for = f"node {unready} to be Ready"
+                waiting_for = waits.node(unready)
             elif not running and free <= 0:
-                waiting_for = "another host"
+                waiting_for = waits.for_time("another host")
             if not waiting_for and not running:
                 free -= 1
             yield Action(self.name, RENEW, host.name, "the former certificate authority signed them", waiting_for, watch=(host.name,))
@@ -132,7 +133,7 @@ class ReplaceAuthorities(Phase):
         watch = tuple(h.name for h in view.joined_control_plane)
         actions = []
         for host in hosts:
-            waiting_for = reasons[host.name] or ("" if host.name == first else f"{first} to change")
+            waiting_for = reasons[host.name] or ("" if host.name == first else waits.for_step(f"{first} to change", self.name, first))
             why = "it still has the former ones"
             urgent = expires_soon(view, host)
             actions.append(Action(self.name, TRUST, host.name, why, waiting_for, urgent=urgent, watch=watch, job=TRUST_JOB))
@@ -166,18 +167,18 @@ class ReplaceAuthorities(Phase):
 
 
 def _reason_not_to_change(view: ClusterView, host: HostView) -> str:
-    """What the change of a control-plane host waits for. Its certificates are renewed only afterwards."""
+    """What the change of a control-plane host waits for. Certificates that are only due are renewed afterwards."""
     if host.maintenance:
         return END_OF_MAINTENANCE
     if kubelet := next((h.name for h in view.desired if kubelet_fell_back(view, h) and not view.failing(h)), ""):
-        return f"the kubelet's certificates on {kubelet}"
+        return waits.for_step(f"the kubelet's certificates on {kubelet}", "kubelet-certificates", kubelet)
     if expires_soon(view, host):
         return reason_not_to_disrupt(view, host, TRUST.stops, urgent=True)
     if updating := view.updates.updating_control_plane:
-        return f"{updating} to be updated"
+        return waits.update(updating)
     begun = host.facts is not None and TRUST_JOB in host.facts.journal
     if not begun and host.name not in view.cluster.ready_control_plane:
-        return "its API server"
+        return waits.ITS_API_SERVER
     return reason_not_to_disrupt(view, host, TRUST.stops)
 
 

@@ -21,6 +21,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.pki.encryption import key_names, with_first_key, with_key
 from sealcluster.render.kubeadm.hardening import RELOAD_SINCE
+from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import REWRITE_JOB
 from sealcluster.rules.encryption import outdated_encryption
 from sealcluster.rules.join import may_be_joining
@@ -56,9 +57,10 @@ class ReplaceEncryptionKey(Phase):
             return PhasePlan(actions, (self._problem(why, remedy),))
         if record.key not in names:
             return self._step(0, ADD, "it was requested", view.first_unhealthy)
-        waiting_for = next((f"the API server on {h.name} to load the keys" for h in view.joined_control_plane if not _loaded(view, h)), "")
+        behind = next((h.name for h in view.joined_control_plane if not _loaded(view, h)), "")
+        waiting_for = waits.for_health(f"the API server on {behind} to load the keys", behind) if behind else ""
         if names[0] != record.key:
-            joining = next((f"{h.name} to join" for h in view.control_plane if may_be_joining(view, h)), "")
+            joining = next((waits.join(h) for h in view.control_plane if may_be_joining(view, h)), "")
             return self._step(1, USE, "every API server can read with it", waiting_for or joining)
         return self._step(2, ENCRYPT, "former keys have encrypted them", waiting_for)
 

@@ -29,6 +29,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import cordoned, third_member
@@ -227,7 +228,7 @@ class Rollout(Phase):
     def _continue(self, view: ClusterView, begun: Sequence[HostView], silent: Sequence[str]) -> Iterator[Action]:
         yield from filter(None, (self._next(view, host) for host in begun))
         for name in silent:
-            yield Action(self.name, UNCORDON, name, BEGUN, "it to answer", watch=(name,))
+            yield Action(self.name, UNCORDON, name, BEGUN, waits.ITS_ANSWER, watch=(name,))
 
     def _next(self, view: ClusterView, host: HostView) -> Action | None:
         """None while other phases bring the new files."""
@@ -235,13 +236,13 @@ class Rollout(Phase):
         if updating and not rootfs_ready(view, host):
             return None
         if updating and needs_kubeadm(view, host):
-            waiting_for = "" if pulled(view, host) else "its container images"
+            waiting_for = "" if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, UPGRADE, host.name, BEGUN, waiting_for, job=UPGRADE_JOB)
         if needs_settings(view, host) and settings_stored(view, host):
             return Action(self.name, CONFIGURE, host.name, BEGUN, job=SETTINGS_JOB)
         if updating:
             script = _next_script(view, host)
-            waiting_for = "" if pulled_or_failed(view, host) else "its container images"
+            waiting_for = "" if pulled_or_failed(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, RUN, host.name, BEGUN, waiting_for, subject=script, job=script)
         job = next_job(view, host)
         if job is not None and job.step == TASK_JOB:
@@ -352,11 +353,11 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
     """What is missing until an updated host can take pods again."""
     node = view.node(host)
     if host.is_control_plane and host.name not in view.cluster.ready_control_plane:
-        return "its API server to answer"
+        return waits.ITS_API_SERVER_TO_ANSWER
     if node is None or not node.ready:
-        return "its Node to be Ready"
+        return waits.for_health("its Node to be Ready", waits.OWN_HOST)
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
-        return f"its kubelet to report {view.version} instead of {node.version}"
+        return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
     return not_rebooted(view, host)
 
 

@@ -7,6 +7,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
+from sealcluster.rules import waits
 from sealcluster.rules.conversion import reset_refused
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
 from sealcluster.rules.names import running_job
@@ -48,7 +49,11 @@ class Teardown(Phase):
 
     def _action(self, view: ClusterView, host: HostView, workers_left: list[str]) -> Action:
         if ours(view, host):
-            waiting_for = f"{workers_left[0]} to be cleaned" if host.was_control_plane and workers_left else ""
+            waiting_for = (
+                waits.for_step(f"{workers_left[0]} to be cleaned", self.name, workers_left[0])
+                if host.was_control_plane and workers_left
+                else ""
+            )
             return Action(self.name, CLEAN, host.name, "the cluster is being deleted", waiting_for, job=CLEAN_JOB)
         foreign = host.facts is not None and host.facts.owner is not None
         job = "" if foreign else running_job(host)

@@ -17,6 +17,7 @@ from sealcluster.core.journal_steps import JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.state import Pending
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.names import running_job
 
 _READERS = (JOIN_JOB, UPGRADE_JOB, SETTINGS_JOB)
@@ -94,6 +95,6 @@ def wait_for_refresh(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[
     def held(action: Action) -> Action:
         if action.job not in _READERS or action.waiting_for or action.key in view.running_keys:
             return action
-        return replace(action, waiting_for="the restored etcd to be brought up to date")
+        return replace(action, waiting_for=waits.for_step("the restored etcd to be brought up to date", "etcd-restore"))
 
     return {name: replace(plan, actions=tuple(map(held, plan.actions))) for name, plan in plans.items()}

@@ -14,6 +14,7 @@ from sealcluster.core.ops import Job, PrepareConversion
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.render.foreign_cluster import hand_edit, missing_edits, section, stored
+from sealcluster.rules import waits
 from sealcluster.rules.check import Check
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.environment import host_env, registry_user
@@ -96,10 +97,10 @@ def needs_preparation(view: ClusterView, host: HostView) -> bool:
 def reason_not_to_prepare(view: ClusterView, host: HostView) -> str:
     """What the preparation of a host waits for."""
     if view.registry is None or not tree_ready(view, view.registry):
-        return "the registry to hold the images"
+        return waits.for_step("the registry to hold the images", "distribute-registry")
     if lacking := next((h.name for h in view.control_plane if h.foreign and (h.facts is None or h.missing_certificates)), ""):
-        return f"the certificates of {lacking}"
-    return "" if hosts_file_written(view, host) else "its entries in /etc/hosts"
+        return waits.certificates(lacking)
+    return "" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE
 
 
 def prepared(host: HostView) -> bool:

@@ -17,6 +17,8 @@ from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
 from sealcluster.rules.names import running_job
@@ -120,10 +122,10 @@ def _no_other_host_stops(request: _Request) -> str:
     view = request.view
     for action in (*view.running.values(), *request.starting):
         if _takes_the_turn(view, action) and _target(action) != request.host.name:
-            return f"{_target(action)} to finish its step: {action.title}"
+            return waits.for_step(f"{_target(action)} to finish its step: {action.title}", action.phase, action.host, action.type.name)
     for other in view.joined_control_plane:
         if other.name != request.host.name and is_stopping(view, other):
-            return f"the control plane on {other.name} to be back"
+            return waits.for_time(f"the control plane on {other.name} to be back", other.name)
     return ""
 
 
@@ -134,9 +136,9 @@ def _others_serve(request: _Request) -> str:
         if request.view.failing(other):
             continue
         if other.name not in request.view.cluster.ready_control_plane:
-            return f"the API server on {other.name}"
+            return waits.api_server(other.name)
         if other.name not in healthy:
-            return f"the etcd member on {other.name}"
+            return waits.for_health(f"the etcd member on {other.name}", other.name)
     return ""
 
 
@@ -145,7 +147,7 @@ def _an_api_server_stays(request: _Request) -> str:
     others = request.others
     if not others or any(_serves(request.view, other) for other in others):
         return ""
-    return f"the API server on {others[0].name}"
+    return waits.api_server(others[0].name)
 
 
 def _quorum_stays(request: _Request) -> str:
@@ -156,14 +158,14 @@ def _quorum_stays(request: _Request) -> str:
     if not down or len(etcd.voters) - 1 - len(down) >= etcd.quorum:
         return ""
     if down[0] in view.hosts and view.hosts[down[0]].maintenance:
-        return f"the maintenance of {down[0]} to end"
-    return f"etcd on {down[0]} to be healthy"
+        return waits.maintenance(down[0])
+    return waits.etcd_member(down[0])
 
 
 def _third_member_has_joined(request: _Request) -> str:
     """Two members have no quorum without either of them, so a third one joins first."""
     joining = third_member(request.view)
-    return f"{joining.name} to join" if joining is not None else ""
+    return waits.join(joining) if joining is not None else ""
 
 
 def _quorum_outlasts_maintenance(request: _Request) -> str:
@@ -173,25 +175,25 @@ def _quorum_outlasts_maintenance(request: _Request) -> str:
     left = [m for m in left if not view.hosts[m.name].maintenance]
     if len(left) >= etcd.quorum:
         return ""
-    return f"more healthy etcd members: {len(left)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed"
+    return waits.for_health(f"more healthy etcd members: {len(left)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed")
 
 
 def _no_update_has_begun(request: _Request) -> str:
     updating = request.view.updates.updating_control_plane
-    return f"{updating} to be updated" if updating else ""
+    return waits.update(updating) if updating else ""
 
 
 def _all_members_are_healthy(request: _Request) -> str:
     etcd = etcd_state(request.view)
     others = (m for m in etcd.members if m.name != request.host.name)
     sick = next((m.name or m.id for m in others if m.learner or m.name not in etcd.healthy), "")
-    return f"etcd on {sick} to be healthy" if sick else ""
+    return waits.etcd_member(sick) if sick else ""
 
 
 def _all_api_servers_answer(request: _Request) -> str:
     ready = request.view.cluster.ready_control_plane
     silent = next((h.name for h in request.others if h.name not in ready and not h.leaving), "")
-    return f"the API server on {silent}" if silent else ""
+    return waits.api_server(silent) if silent else ""
 
 
 def _new_members_have_joined(request: _Request) -> str:
@@ -200,7 +202,7 @@ def _new_members_have_joined(request: _Request) -> str:
     if etcd_state(view).redundant or request.host.leaving or view.updates.outdated_control_plane:
         return ""
     joining = _joining(view)
-    return f"{joining.name} to join" if joining is not None else ""
+    return waits.join(joining) if joining is not None else ""
 
 
 _Checks = tuple[Callable[[_Request], str], ...]
@@ -317,7 +319,7 @@ def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, No
     if cordoned(view, host) or len(busy) - (host.name in busy) < max_unavailable(view):
         return ""
     other = next(view.hosts[name] for name in busy if name != host.name)
-    text = (
-        f"the maintenance of {other.name} to end" if other.maintenance else f"{other.name} to {'leave' if other.leaving else 'be updated'}"
-    )
-    return f"{text}: spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}"
+    wait = waits.removal(other.name) if other.leaving else waits.update(other.name)
+    if other.maintenance:
+        wait = waits.maintenance(other.name)
+    return Wait(f"{wait}: spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}", wait.awaited)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.names import JOIN_TIMEOUT
 
 EXPIRY = JOIN_TIMEOUT + 60.0
@@ -21,4 +22,4 @@ def unreachable_holder(view: ClusterView) -> str:
 
 def waiting_for_holder(name: str) -> str:
     """What others wait for meanwhile."""
-    return f"{name} to answer, for at most {EXPIRY / 60:.0f} minutes: it may still be changing etcd's members"
+    return waits.for_time(f"{name} to answer, for at most {EXPIRY / 60:.0f} minutes: it may still be changing etcd's members", name)

@@ -15,6 +15,7 @@ from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import etcd_tag
+from sealcluster.rules import waits
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import running_job
@@ -46,7 +47,7 @@ def member_behind(view: ClusterView, host: HostView) -> str:
     image = _next_image(view, host)
     for other in view.joined_control_plane if image is not None and not needed_patch(view, host) else ():
         if needed := _lacks(view, other, image):
-            return f"etcd on {other.name} to run {_text(needed)} or newer"
+            return waits.for_step(f"etcd on {other.name} to run {_text(needed)} or newer", "rollout", other.name)
     return ""
 
 

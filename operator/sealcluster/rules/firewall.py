@@ -10,6 +10,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.plan import Action, ActionType, Stops, action_key
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.environment import host_env
 
 FIREWALL = "firewall"
@@ -56,9 +57,8 @@ def opening(view: ClusterView, host: HostView) -> bool:
 
 def after_opening(view: ClusterView, actions: Iterable[Action]) -> tuple[Action, ...]:
     """The actions, each of which waits until the firewall of its host lets the other hosts in."""
-    return tuple(
-        replace(action, waiting_for="its firewall to open") if opening(view, view.hosts[action.host]) else action for action in actions
-    )
+    wait = waits.for_step("its firewall to open", FIREWALL, waits.OWN_HOST)
+    return tuple(replace(action, waiting_for=wait) if opening(view, view.hosts[action.host]) else action for action in actions)
 
 
 def before_new_hosts(view: ClusterView) -> str:
@@ -66,7 +66,7 @@ def before_new_hosts(view: ClusterView) -> str:
     for host in (*view.joined_control_plane, *view.registry_hosts):
         failing = action_key(FIREWALL, host.name, OPEN) in view.failures
         if follows(view, host) and opening(view, host) and not failing:
-            return f"the firewall of {host.name} to open"
+            return waits.firewall(host.name)
     return ""
 
 

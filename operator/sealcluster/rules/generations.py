@@ -17,6 +17,7 @@ from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 
 AUTHORITIES = "authorities"
 ENCRYPTION = "encryption"
@@ -195,7 +196,7 @@ def outdated(view: ClusterView, found: Sequence[str], unknown_keys: Mapping[str,
     )
     reason = Reason.PKI_INVALID if unknown_keys else Reason.RECORDS_OUTDATED
     message = "; ".join([*texts, "only snapshots are taken"])
-    return Hold("the cluster to be taken over", Problem(reason, message, remedy=remedy, cluster=True), identity)
+    return Hold(waits.for_person("the cluster to be taken over"), Problem(reason, message, remedy=remedy, cluster=True), identity)
 
 
 # --- new generations -------------------------------------------------------------------------------------------------

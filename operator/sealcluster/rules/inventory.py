@@ -20,23 +20,27 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
 def current_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     """The host's entry by today's spec. Machine ID and host key stay."""
     assert host.entry is not None
-    return _by_spec(view, host, host.entry)
+    if view.images_for(host) and not host.maintenance and not view.state.restore.running:
+        return _by_spec(view, host, host.entry)
+    return _with_access(view, host, host.entry)  # it is cleaned by the images that it still runs
 
 
 def _by_spec(view: ClusterView, host: HostView, entry: InventoryEntry) -> InventoryEntry:
+    entry = _with_access(view, host, entry)
+    return replace(entry, roles=host.roles, registry=serves(view, host), clean=clean_scripts(view, host), clean_env=clean_env(view, host))
+
+
+def _with_access(view: ClusterView, host: HostView, entry: InventoryEntry) -> InventoryEntry:
+    """Return the entry with all that is needed to reach the host once it has left the spec."""
     assert host.spec is not None
     return replace(
         entry,
         address=str(host.spec.address),
         port=host.spec.port or view.spec.ssh.port,
-        roles=host.roles,
         user=str((host.spec.ssh.user if host.spec.ssh else None) or view.spec.ssh.user),
         credentials_secret=_secret_name(view, host),
         node_ip=host.node_ip,
         node_ipv6=host.node_ipv6 if view.spec.network.dual_stack else "",
-        registry=serves(view, host),
-        clean=clean_scripts(view, host),
-        clean_env=clean_env(view, host),
     )
 
 

@@ -6,6 +6,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Stops
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.certificates import closed_to_joins, hosts_with_old_authorities
 from sealcluster.rules.disruption import reason_not_to_disrupt, third_member
 from sealcluster.rules.names import running_job
@@ -33,17 +34,17 @@ def _joins_first(view: ClusterView, host: HostView) -> bool:
 def waiting_for_cluster(view: ClusterView, host: HostView) -> str:
     """What the cluster must finish or notice before this host can join; empty: nothing."""
     if view.updates.outdated_control_plane and not _joins_first(view, host):
-        return f"{view.updates.outdated_control_plane} to be updated"
+        return waits.update(view.updates.outdated_control_plane)
     replaced = next((h.name for h in outdated_until_replaced(view) if not view.failing(h)), "")
     if replaced:
-        return f"{replaced} to be updated"
+        return waits.update(replaced)
     if closed_to_joins(view):
-        return "the former certificate authorities to end"
+        return waits.for_step("the former certificate authorities to end", "replace-authorities")
     changing = hosts_with_old_authorities(view)
     if changing:
-        return f"{changing[0].name} to change its certificate authorities"
+        return waits.new_authorities(changing[0].name)
     former = view.cluster.nodes.get(host.name)  # of a lost host, or of a failed join. kubeadm refuses the name while it is Ready
-    return "its former Node to become NotReady" if former is not None and former.ready else ""
+    return waits.for_time("its former Node to become NotReady") if former is not None and former.ready else ""
 
 
 def may_be_joining(view: ClusterView, host: HostView) -> bool:

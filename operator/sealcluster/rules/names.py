@@ -7,6 +7,7 @@ import hashlib
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import File
+from sealcluster.core.waits import for_health, for_person
 
 PULL_IMAGES = "pull-images"
 PULL_CONTAINER_IMAGES = "pull-container-images"
@@ -19,8 +20,8 @@ JOIN_JOBS = frozenset({JOIN_JOB, RESET_JOB})
 JOIN_TIMEOUT = 600.0
 """Seconds after which a join is ended on its host."""
 
-REACHABLE_API_SERVER = "a reachable API server"
-CLOSED_PORTS = "closed ports to be opened"
+REACHABLE_API_SERVER = for_health("a reachable API server")
+CLOSED_PORTS = for_person("closed ports to be opened")
 """What joins wait for."""
 CONTROL_PLANE_TAINTS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
 

@@ -28,6 +28,16 @@ def must_move(view: ClusterView, host: HostView) -> bool:
     return facts.addresses.issuperset(view.wanted_ips(host))
 
 
+def cut_off(view: ClusterView, host: HostView) -> bool:
+    """True if the host has lost an address with which it runs."""
+    return host.facts is not None and not host.facts.addresses.issuperset(view.ips(host))
+
+
+def cannot_stay(view: ClusterView, host: HostView) -> bool:
+    """True if the host does not work until it has moved. Others can wait for their turn at their former address."""
+    return must_move(view, host) and (cut_off(view, host) or bool(moved_from(host)))
+
+
 def _differs(view: ClusterView, host: HostView) -> bool:
     interrupted = host.facts is not None and MOVE_JOB in host.facts.journal and not host.done(MOVE_JOB)
     return (interrupted or view.ips(host) != view.wanted_ips(host)) and view.joined(host) and not host.leaving

@@ -11,6 +11,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Guest, Job
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 
 TASK_JOB = "os-task"
 REBOOT_JOB = "reboot"
@@ -39,15 +40,15 @@ def next_job(view: ClusterView, host: HostView) -> Job | None:
 def not_rebooted(view: ClusterView, host: HostView) -> str:
     """What is missing until the host is back from its reboot."""
     if rebooting(view, host):
-        return "it to reboot"
+        return waits.for_time("it to reboot")
     if _reboot_due(view, host) and _shutdown_is_blocked(host):
-        return "a program that blocks its reboot, such as a package manager (systemd-inhibit --list)"
+        return waits.for_person("a program that blocks its reboot, such as a package manager (systemd-inhibit --list)", waits.OWN_HOST)
     if _reboot_due(view, host):
-        return "its operating system to stop asking for a reboot, because it has rebooted already"
+        return waits.for_person("its operating system to stop asking for a reboot, because it has rebooted already", waits.OWN_HOST)
     node = view.node(host)
     if host.facts is None or node is None or REBOOT_JOB not in host.facts.journal:
         return ""
-    return "its kubelet to report the reboot" if node.boot_id not in ("", host.facts.boot_id) else ""
+    return waits.for_health("its kubelet to report the reboot", waits.OWN_HOST) if node.boot_id not in ("", host.facts.boot_id) else ""
 
 
 def task_text(view: ClusterView) -> str | None:

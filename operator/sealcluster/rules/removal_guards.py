@@ -7,6 +7,7 @@ from typing import NamedTuple
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
 from sealcluster.rules.hosts_file import entries_known, hosts_file_written
@@ -37,7 +38,7 @@ def replacement_joined(view: ClusterView, host: HostView) -> Guard:
             continue
         same = other.facts is not None and other.facts.machine_id == host.entry.machine_id
         if not same and (other.leaving or not view.joined(other)):
-            return Guard(f"{other.name} to join", other.name)
+            return Guard(waits.join(other), other.name)
     return Guard()
 
 
@@ -55,14 +56,14 @@ def no_longer_used(view: ClusterView, host: HostView) -> Guard:
             if worker.is_control_plane or not view.joined(worker) or balancer(view, worker) == EXTERNAL or not balancer_known(view, worker):
                 continue
             if not balancer_written(view, worker) or not balancer_answers(view, worker):
-                return Guard(f"the load balancer on {worker.name} to switch", worker.name)
+                return Guard(waits.for_step(f"the load balancer on {worker.name} to switch", "load-balancer", worker.name), worker.name)
     if host.done(REGISTRY_JOB):
         registry = view.registry
         if registry is not None and not (registry_serves(view, registry) and tree_ready(view, registry)):
-            return Guard(f"the registry on {registry.name}", registry.name)
+            return Guard(waits.registry(registry.name), registry.name)
         for other in others:
             if entries_known(view, other) and other.done(CLAIM_JOB) and not hosts_file_written(view, other):
-                return Guard(f"the registry's entry in /etc/hosts on {other.name}", other.name)
+                return Guard(waits.for_step(f"the registry's entry in /etc/hosts on {other.name}", "hosts-file", other.name), other.name)
     return Guard()
 
 

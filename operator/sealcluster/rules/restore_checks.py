@@ -15,6 +15,7 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.etcd_restore import (
     ETCD_RESTORE,
     can_abort,
@@ -121,7 +122,7 @@ def newer_kubelet(view: ClusterView) -> str:
     wanted = version_numbers(view.version)[:2]
     newer = (name for name, node in view.cluster.nodes.items() if version_numbers(node.version)[:2] > wanted)
     name = next(newer, "")
-    return f"the kubelet on {name} to return to {view.version}" if name else ""
+    return waits.for_step(f"the kubelet on {name} to return to {view.version}", "rollout", name) if name else ""
 
 
 # --- problems that only a person can solve ----------------------------------------------------------------------------

@@ -11,6 +11,7 @@ from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.plan import Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.conversion import ready_for_conversion
 from sealcluster.rules.disruption import (
@@ -99,7 +100,7 @@ class Turns:
         return self._common_obstacle
 
     def _others_are_ready(self, host: HostView) -> str:
-        return next((f"node {name} to be Ready" for name in self._unready if name != host.name), "")
+        return next((waits.node(name) for name in self._unready if name != host.name), "")
 
     def _maintenance_has_ended(self, host: HostView) -> str:
         """A control-plane host in maintenance may stop at any time, and no kubelet may be newer than its API server."""
@@ -107,26 +108,28 @@ class Turns:
         for other in self._view.control_plane:
             node = self._view.node(other) if other.maintenance else None
             if node is not None and (host.is_control_plane or version_numbers(node.version)[:2] < wanted):
-                return f"the maintenance of {other.name} to end"
+                return waits.maintenance(other.name)
         return ""
 
     def _is_approved(self, _host: HostView) -> str:
-        return "" if self._unapproved is None else "its approval"
+        return "" if self._unapproved is None else waits.for_person("its approval")
 
     def _window_is_open(self, host: HostView) -> str:
         """A host that is drained already need not wait."""
-        return "" if self._closed is None or cordoned(self._view, host) else "a maintenance window"
+        return "" if self._closed is None or cordoned(self._view, host) else waits.for_time("a maintenance window")
 
     def _control_plane_goes_first(self, host: HostView) -> str:
         """While any control-plane host is left, only the first of them begins, and beside no other host."""
         if not self._control_plane:
             return ""
         if self._busy:
-            return f"{self._busy[0]} to be updated"
-        return "" if self._control_plane[0] == host.name else f"{self._control_plane[0]} to be updated"
+            return waits.update(self._busy[0])
+        return "" if self._control_plane[0] == host.name else waits.update(self._control_plane[0])
 
     def _clients_are_reconnected(self, host: HostView) -> str:
-        return f"the kubelet of {self._bound[0].name} to reconnect" if self._bound and not cordoned(self._view, host) else ""
+        if not self._bound or cordoned(self._view, host):
+            return ""
+        return waits.for_step(f"the kubelet of {self._bound[0].name} to reconnect", "rollout", action="reconnect")
 
     def _room_to_drain(self, host: HostView) -> str:
         return reason_not_to_drain(self._view, host, self._taken)
@@ -136,7 +139,7 @@ class Turns:
         view = self._view
         if self._begun or view.cluster.drain_blockers or not begins_with_drain(view, host) or needed_patch(view, host):
             return ""
-        return "a look at what would block its drain"
+        return waits.for_time("a look at what would block its drain")
 
     # --- what is the same for all hosts -------------------------------------------------------------------------------
     @cached_property
@@ -146,18 +149,18 @@ class Turns:
         if view.leader is None or not view.cluster.reachable:
             return REACHABLE_API_SERVER
         if view.adopted:
-            return "the conversion to begin"
+            return waits.for_step("the conversion to begin", "adopt")
         if view.registry is None or not tree_ready(view, view.registry):
-            return "the registry to hold the new images"
+            return waits.for_step("the registry to hold the new images", "distribute-registry")
         if unprepared := next((h.name for h in view.desired if not ready_for_conversion(view, h)), ""):
-            return f"{unprepared} to be prepared for the conversion"
+            return waits.for_step(f"{unprepared} to be prepared for the conversion", "adopt", unprepared)
         if failing := next((h.name for h in self._begun if view.failing(h)), ""):
-            return f"{failing} to be repaired"
+            return waits.for_person(f"{failing} to be repaired", failing)
         if joining := next((h.name for h in view.desired if running_job(h, JOIN_JOB)), ""):
-            return f"{joining} to join"
+            return waits.for_time(f"{joining} to join", joining)
         if not view.cluster.dns_ready:
-            return "CoreDNS"
-        return next((f"{h.name} to take pods again" for h in self.drained_too_early), "")
+            return waits.for_health("CoreDNS")
+        return next((waits.for_step(f"{h.name} to take pods again", "rollout", h.name) for h in self.drained_too_early), "")
 
     @cached_property
     def _bound(self) -> list[HostView]:
@@ -201,7 +204,7 @@ def reason_not_to_update(view: ClusterView, host: HostView) -> str:
 
 def _hosts_file_is_written(view: ClusterView, host: HostView) -> str:
     """A host that is being replaced pulls its images from a registry that may have moved."""
-    return "its entries in /etc/hosts" if host.leaving and not hosts_file_written(view, host) else ""
+    return waits.ITS_HOSTS_FILE if host.leaving and not hosts_file_written(view, host) else ""
 
 
 def _gate_is_open(view: ClusterView, host: HostView) -> str:
@@ -213,13 +216,13 @@ def _authorities_are_settled(view: ClusterView, host: HostView) -> str:
     changing = hosts_with_old_authorities(view)
     if not changing or view.updates.updating_control_plane or host.name not in view.cluster.ready_control_plane:
         return ""
-    return f"{changing[0].name} to change its certificate authorities"
+    return waits.new_authorities(changing[0].name)
 
 
 def _snapshots_are_taken(view: ClusterView, host: HostView) -> str:
     """All hosts take theirs before the first update begins. Those in maintenance are waited for anyway."""
     hosts = (h for h in (host, *view.control_plane) if view.joined(h) and not h.maintenance and not h.leaving)
-    return next((f"a snapshot of etcd on {h.name}" for h in hosts if before_update(view, h)), "")
+    return next((waits.for_step(f"a snapshot of etcd on {h.name}", "etcd-snapshots", h.name) for h in hosts if before_update(view, h)), "")
 
 
 def update_order(view: ClusterView, host: HostView) -> tuple[bool, bool, tuple[int, ...], bool, bool]:

@@ -18,6 +18,7 @@ from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.upgrade_path import minor
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.disruption import third_member
 
 _ROLLED_OUT = ("adopt", "images", "env", "configs", "network", "kubeadm")
@@ -94,4 +95,4 @@ def wrong_version(view: ClusterView) -> Hold | None:
         return None
     text = f"the snapshot from which the control plane is built is of Kubernetes {taken}, but spec.images has {view.version}"
     remedy = f"set spec.images to an image of {taken}; upgrade once the cluster runs again"
-    return Hold(f"images of {taken}", Problem(Reason.UPGRADE_NOT_SUPPORTED, text, remedy=remedy, cluster=True))
+    return Hold(waits.for_person(f"images of {taken}"), Problem(Reason.UPGRADE_NOT_SUPPORTED, text, remedy=remedy, cluster=True))

@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from sealcluster.api import SealClusterStatus
 from sealcluster.cli.output import plan_table, status_tree
 from sealcluster.images.builtin.recipe import revisions
@@ -117,3 +119,19 @@ def test_applications_learn_the_networks_unless_the_spec_sets_these_names():
         assert not set(names[:2]) & set(host_env(view, view.hosts["m1"])), "the hosts' files would be rendered again"
 
     simulate(cluster("m1", network={"podSubnet": "10.244.0.0/16"}, env={"dnsDomain": "own.example"}), scenario)
+
+
+@pytest.mark.parametrize("edit", [images("kubernetes:v1.35.2"), images(recipe=2)], ids=["version", "recipe"])
+def test_an_edit_that_is_taken_back_before_its_approval_leaves_recipe_and_inputs(edit):
+    manual = {"rollout": {"approval": "Manual"}}
+
+    async def scenario(sim):
+        await sim.settled()
+        before = record(sim)
+        await update_the_operator(sim)
+        sim.submit(cluster("m1", images=edit, **manual))
+        await sim.until(lambda report: report.blocked and record(sim).recipe == 2)
+        await sim.apply(cluster("m1", images=images(), **manual), 300)
+        assert record(sim) == before
+
+    simulate(cluster("m1", images=images(), **manual), scenario)

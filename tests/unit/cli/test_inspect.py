@@ -35,10 +35,13 @@ def test_plan_as_data(cli, manifest):
         "why": "it belongs to no cluster",
         "waitingFor": None,
         "after": None,
+        "awaits": None,
         "blockedBy": None,
         "disruptive": False,
     }
     assert any(s["waitingFor"] for s in found["steps"])
+    assert all(bool(s["waitingFor"]) == bool(s["awaits"]) for s in found["steps"])
+    assert {"kind": "health", "host": None, "phase": None} in [s["awaits"] for s in found["steps"]]
     assert found["problems"] == []
 
 

@@ -31,8 +31,9 @@ def document(report: Report) -> dict[str, Any]:
                 "phase": action.phase,
                 "what": action.title,
                 "why": action.why,
-                "waitingFor": action.waiting_for or None,
-                "after": action.waiting_for or None,  # deprecated
+                "waitingFor": str(action.waiting_for) or None,
+                "after": str(action.waiting_for) or None,  # deprecated
+                "awaits": _awaited(action),
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
             }
@@ -76,6 +77,13 @@ def lines(report: Report) -> list[str]:
         found += ["problems"] if actions else [f"plan for {report.view.name}: no step can run"]
         found += [line for problem in report.problems for line in _problem(problem)]
     return found + recipe_lines(newer_recipes(report.view))
+
+
+def _awaited(action: Action) -> dict[str, str | None] | None:
+    awaited = action.awaited
+    if awaited is None:
+        return None
+    return {"kind": awaited.kind.value, "host": awaited.host or None, "phase": awaited.phase or None}
 
 
 def _step(action: Action) -> list[str]:

@@ -1,0 +1,86 @@
+"""The waits that several phases share."""
+
+from __future__ import annotations
+
+from sealcluster.core.host_view import HostView
+from sealcluster.core.waits import OWN_HOST, Wait, for_connection, for_health, for_person, for_step, for_time
+from sealcluster.rules.names import JOIN_CONTROL_PLANE, PULL_CONTAINER_IMAGES, PULL_IMAGES, REPLACE_AUTHORITIES
+
+__all__ = ["OWN_HOST", "for_connection", "for_health", "for_person", "for_step", "for_time"]
+
+CLUSTER_IMAGES = for_step("the cluster images", PULL_IMAGES)
+AUTHORITIES = for_step("the certificate authorities", "certificate-authorities")
+ETCD = for_health("etcd to answer")
+ITS_ANSWER = for_connection("it to answer", OWN_HOST)
+ITS_API_SERVER = for_health("its API server", OWN_HOST)
+ITS_API_SERVER_TO_ANSWER = for_health("its API server to answer", OWN_HOST)
+ITS_BOOTSTRAP = for_step("its bootstrap", "bootstrap", OWN_HOST)
+ITS_CERTIFICATES = for_step("its certificates", "certificates", OWN_HOST)
+ITS_CONTAINER_IMAGES = for_step("its container images", PULL_CONTAINER_IMAGES, OWN_HOST)
+ITS_HOSTS_FILE = for_step("its entries in /etc/hosts", "hosts-file", OWN_HOST)
+ITS_ROOTFS = for_step("the root file system", "distribute-rootfs", OWN_HOST)
+
+
+def answer(name: str) -> Wait:
+    """Return the wait for a host that cannot be observed."""
+    return for_connection(f"{name} to answer", name)
+
+
+def api_server(name: str) -> Wait:
+    """Return the wait for the API server of a host."""
+    return for_health(f"the API server on {name}", name)
+
+
+def etcd_member(name: str) -> Wait:
+    """Return the wait for the etcd member of a host."""
+    return for_health(f"etcd on {name} to be healthy", name)
+
+
+def node(name: str) -> Wait:
+    """Return the wait for the Node of a host."""
+    return for_health(f"node {name} to be Ready", name)
+
+
+def etcd_change(name: str) -> Wait:
+    """Return the wait for a change of etcd's members that runs on a host."""
+    return for_time(f"the etcd change on {name}", name)
+
+
+def maintenance(name: str) -> Wait:
+    """Return the wait for a host that a person has set aside."""
+    return for_person(f"the maintenance of {name} to end", name)
+
+
+def join(host: HostView) -> Wait:
+    """Return the wait for the join of a host."""
+    return for_step(f"{host.name} to join", JOIN_CONTROL_PLANE if host.is_control_plane else "join-workers", host.name)
+
+
+def update(name: str) -> Wait:
+    """Return the wait for the update of a host."""
+    return for_step(f"{name} to be updated", "rollout", name)
+
+
+def removal(name: str) -> Wait:
+    """Return the wait for a host that leaves."""
+    return for_step(f"{name} to leave", "remove-hosts", name)
+
+
+def certificates(name: str) -> Wait:
+    """Return the wait for the certificates of a control-plane host."""
+    return for_step(f"the certificates of {name}", "certificates", name)
+
+
+def new_authorities(name: str) -> Wait:
+    """Return the wait for a control-plane host that still has the former certificate authorities."""
+    return for_step(f"{name} to change its certificate authorities", REPLACE_AUTHORITIES, name)
+
+
+def firewall(name: str) -> Wait:
+    """Return the wait for the firewall rules of a host."""
+    return for_step(f"the firewall of {name} to open", "firewall", name)
+
+
+def registry(name: str) -> Wait:
+    """Return the wait for the registry of a host."""
+    return for_step(f"the registry on {name}", "distribute-registry", name)

@@ -1,0 +1,63 @@
+"""No operation waits for ever: checks of every report of every simulated operator."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sealcluster.api.conditions import ConditionType
+from sealcluster.api.status import ConditionStatus
+from sealcluster.engine.progress_deadline import DEADLINE
+from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
+from sealcluster.rules.names import running_job
+from sealcluster.status.report import Report
+from simulator.model.model import Model
+
+INTERVAL = 20.0
+"""Virtual seconds between two looks. What is endless is found by any of them."""
+STALE = 90.0
+"""Virtual seconds for which old observations may show a cycle that is none."""
+
+
+class WaitChecks:
+    """Follows the reports of one operator about one cluster."""
+
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._looked_at = float("-inf")
+        self._since: dict[str, float] = {}
+        """Since when each finding has held."""
+
+    def check(self, report: Report) -> None:
+        """Record a violation for each finding that has lasted too long."""
+        now = report.view.monotonic
+        if now - self._looked_at < INTERVAL:
+            return
+        self._looked_at = now
+        findings = dict(_findings(report))
+        self._since = {text: self._since.get(text, now) for text in findings}
+        for text, patience in findings.items():
+            if now - self._since[text] >= patience:
+                self._since[text] = float("inf")  # once is enough
+                self._model.violate(f"{text} (Ready: {report.conditions[ConditionType.READY].message})")
+
+
+def _findings(report: Report) -> Iterator[tuple[str, float]]:
+    """Yield what is wrong, and for how many seconds it may be."""
+    waiting = [action for plan in report.plans.values() for action in plan.actions if action.waiting_for]
+    for action in waiting:
+        if action.awaited and action.awaited.phase and action.awaited.phase not in report.phases:
+            yield f"{action.key} waits for {action.awaited.phase}, which is no phase", 0.0
+    if waiting and (cycle := cycle_of_waits(report.plans, report.running)):
+        yield f"a cycle of waits: {describe_cycle(cycle)}", STALE
+    if waiting and not (report.problems or report.view.spec.paused or _works(report)):
+        yield "actions wait, and there is neither progress nor a problem", 2 * DEADLINE
+    if _stalled(report) and not all(problem.remedy for problem in report.problems if problem.terminal):
+        yield f"Stalled without a remedy: {report.conditions[ConditionType.STALLED].message}", 0.0
+
+
+def _works(report: Report) -> bool:
+    return bool(report.running) or any(running_job(host) for host in report.view.hosts.values())
+
+
+def _stalled(report: Report) -> bool:
+    return report.blocked and report.conditions[ConditionType.STALLED].status is ConditionStatus.TRUE
