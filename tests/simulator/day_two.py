@@ -1,6 +1,7 @@
 """Random scenario from a seed: several operations on a running cluster, each begun whether the last has ended or not.
 
-At the end, every machine is switched on and an administrator does what the status says. The cluster must become Ready.
+At the end, every machine is switched on and an administrator does what the status says. The cluster must become Ready. Only if
+machines are lost for good, it may instead be Stalled with a remedy that this administrator cannot follow.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from unittest import mock
 
 from sealcluster.api import (
     ACKNOWLEDGE_LOST_ANNOTATION,
+    APPROVE_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
@@ -26,13 +28,17 @@ from sealcluster.api import (
     SealClusterSpec,
 )
 from sealcluster.api.conditions import Reason
+from sealcluster.core.plan import Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
 from simulator import clock, specs
 from simulator.day_two_checks import Checks
-from simulator.model.images import NEWER
+from simulator.endless_waits import names_a_way_out
+from simulator.fake_management import FakeManagement
+from simulator.model import foreign
+from simulator.model.images import NEWER, ROOTFS
 from simulator.model.machine import Machine
 from simulator.scenarios import Outcome, finish
 from simulator.simulation import Simulation, describe
@@ -57,12 +63,25 @@ SETTINGS: dict[str, Any] = {
 FIRST_WITH_MOVES = 2000
 """Earlier seeds have found faults, and must stay the scenarios that they were."""
 FIRST_WITH_FULL_ETCD = 3000
-_ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION})=([^\s;]+)")
+FIRST_WITH_EVERYTHING = 10000
+"""From this seed on, all operations are mixed, and a cluster may have built-in images or be adopted."""
+OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
+FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
+_ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION}|{APPROVE_ANNOTATION})=([^\s;]+)")
+_ASKED_AFTER_LOSS = re.compile(rf"({ACKNOWLEDGE_LOST_ANNOTATION}|{RESTORE_ANNOTATION})=([^\s;]+)")
+_ASKED_VERSION = re.compile(r"set spec.images to an image of (v[\d.]*\d)")
 
 
 def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     """The numbers of control-plane hosts and workers, and the operations of this seed."""
     rng = random.Random(f"day-two/{seed}")
+    if seed >= FIRST_WITH_EVERYTHING:
+        size = rng.choice(((1, 0), (1, 1), (1, 1), (1, 1), (3, 0), (3, 0), (3, 1)))
+        origin = rng.choice(([], [], [], ["built-in"], ["adopt"]))
+        names = rng.choices(tuple(OPERATIONS | MOVES | SPACE | EDITS), k=rng.randrange(3, 6))
+        if origin == ["adopt"] and rng.random() < 0.7:
+            names.insert(rng.randrange(len(names)), "convert")
+        return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
     if seed % 3 == 0 and seed >= FIRST_WITH_MOVES:
@@ -76,7 +95,9 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
     """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. Also counts its operations."""
     size, names = drawn(seed)
     spec, rng = specs.spec(*size, **SETTINGS), random.Random(f"details/{seed}")
-    outcome = Outcome(seed)
+    if "built-in" in names:
+        spec = specs.spec(*size, **SETTINGS, images=[{"name": "kubernetes", "ref": f"kubernetes:{OLD_VERSION}"}, spec.dump()["images"][1]])
+    outcome, counts = Outcome(seed), Counter(names)
 
     async def scenario() -> None:
         sim = Simulation(seed, spec)
@@ -85,19 +106,20 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | ORIGINS)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
-            await administrator.repair()
+            counts[f"ended {await administrator.repair()}"] += 1
             outcome.seconds = sim.model.now() - clock.EPOCH
         except AssertionError as error:
             outcome.problems.append(str(error))
+        counts.update(f"waits without data in {phase}" for phase in administrator.waits_without_data)
         finish(sim, outcome)
         await sim.end()
 
     with mock.patch.object(polling, "POLL", STEP):
         clock.run(scenario(), limit=365 * DAY)
-    return outcome, Counter(names)
+    return outcome, counts
 
 
 class Administrator:
@@ -113,6 +135,11 @@ class Administrator:
         self._records: list[tuple[str | None, PKI | None, str | None]] = []
         """State record, keys and kubeconfig at earlier times."""
         self._requests = 0
+        self._lost: set[str] = set()
+        """Machines that never return."""
+        self._removed: dict[str, dict[str, Any]] = {}
+        """Entries that were taken out of spec.hosts."""
+        self.waits_without_data = self._checks.waits_without_data
         sim.on_report = self._checks.report
 
     async def create(self) -> None:
@@ -140,17 +167,20 @@ class Administrator:
                 return True
         return False
 
-    async def repair(self) -> None:
-        """End all faults, and do what the status says until the cluster is Ready."""
+    async def repair(self) -> str:
+        """End all faults, and do what the status says until the cluster is Ready. Returns the condition with which it ends."""
         self._sim.model.note("REPAIR")
         await self.switch_on()
         for host in self._spec["hosts"]:
             host["maintenance"] = False
-        self._apply()
+        self._give_up_lost_hosts()
         for _ in range(round(PATIENCE / 30)):
             if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
-                return
+                return "Ready"
             self._do_as_asked()
+        if self._lost and (last := self._report()) is not None and names_a_way_out(last):
+            self._sim.model.note(f"ends Stalled; {describe(last)}")
+            return "Stalled"
         raise AssertionError(f"not Ready after the repair; {describe(self._sim.operators[-1].last)}")
 
     def _do_as_asked(self) -> None:
@@ -163,6 +193,33 @@ class Administrator:
             elif problem.reason == Reason.RESTORE_FAILED and f"remove the annotation {RESTORE_ANNOTATION}" in problem.remedy:
                 self._annotations.pop(RESTORE_ANNOTATION, None)
                 self._apply()
+            elif self._sim.seed >= FIRST_WITH_EVERYTHING and problem.terminal:
+                self._follow(problem)
+
+    def _follow(self, problem: Problem) -> None:
+        """Follow the remedies that lost hosts, rollbacks and adopted clusters bring."""
+        all_gone = all(host["name"] not in self._lost for host in self._spec["hosts"])
+        after_loss = bool(self._lost) and all_gone
+        if ((asked := dict(_ASKED_AFTER_LOSS.findall(problem.remedy))) and (after_loss or problem.reason == Reason.AWAITING_RESTORE)) or (
+            problem.reason == Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT and not self._sim.model.machine(problem.host).powered
+        ):
+            self._apply(asked)
+        elif "put it into spec.hosts with that address" in problem.remedy and problem.host in self._removed:
+            self._put_back(problem.host)
+        elif version := _ASKED_VERSION.match(problem.remedy):
+            self._set_version(version[1])
+        elif problem.reason == Reason.ADOPTION_REFUSED and problem.remedy == "remove the annotation":
+            self._annotations.pop(problem.message.partition(":")[0], None)
+            self._apply()
+        elif problem.remedy == "put its entry in spec.hosts back as it was" and problem.host in self._removed:
+            self._put_back(problem.host)
+        elif refused := re.match(r"remove the annotation ([^\s,]+), or remove the cause", problem.remedy):
+            self._annotations.pop(refused[1], None)
+            self._apply()
+
+    def _put_back(self, name: str) -> None:
+        self._spec["hosts"].append(self._removed.pop(name))
+        self._apply()
 
     def _report(self) -> Report | None:
         report, desired = self._sim.operators[-1].last, self._sim.desired
@@ -170,6 +227,9 @@ class Administrator:
 
     def _apply(self, annotations: dict[str, str] | None = None) -> None:
         self._annotations |= annotations or {}
+        control_plane = [host for host in self._spec["hosts"] if "control-plane" in host["roles"]]
+        for host in control_plane if len(control_plane) < 3 else ():  # validation refuses to set one of them aside
+            host["maintenance"] = False
         self._sim.model.note(f"apply {self._annotations}")
         spec = SealClusterSpec.model_validate(copy.deepcopy(self._spec))
         self._sim.submit(spec, annotations=dict(self._annotations))
@@ -181,12 +241,99 @@ class Administrator:
     def _control_plane(self) -> list[Machine]:
         return [self._sim.model.machine(h["name"]) for h in self._spec["hosts"] if "control-plane" in h["roles"]]
 
+    def _set_version(self, version: str) -> None:
+        """In an adopted cluster, the first image asks for the conversion."""
+        images = self._spec.get("images") or [{"name": "kubernetes", "ref": "kubernetes:"}]
+        images[0]["ref"] = f"{images[0]['ref'].rpartition(':')[0]}:{version}"
+        self._spec["images"] = images
+        self._apply()
+
+    def _has_foreign_hosts(self) -> bool:
+        """True until all hosts of an adopted cluster are converted. They cannot move, and depend on the first host."""
+        state = self._sim.management.state
+        return state is not None and any(entry.foreign for entry in StateRecord.loads(state).inventory.values())
+
+    def _give_up_lost_hosts(self) -> None:
+        gone = [host for host in self._spec["hosts"] if host["name"] in self._lost]
+        self._spec["hosts"] = [host for host in self._spec["hosts"] if host not in gone]
+        pairs = (f"{name}={self._sim.model.machine(name).machine_id}" for name in sorted(self._lost))
+        self._apply({ACKNOWLEDGE_LOST_ANNOTATION: ",".join(pairs)} if gone else {})
+
+    def _can_do_without(self, host: dict[str, Any]) -> bool:
+        """True if another control-plane host stays, and is not lost."""
+        return any(machine.name not in (host["name"], *self._lost) for machine in self._control_plane())
+
     # --- operations ---------------------------------------------------------------------------------------------------
     async def upgrade(self) -> None:
         """Change to the next minor version, and change a setting."""
-        self._spec["images"][0]["ref"] = NEWER
         self._spec["kubeadm"] = {"kubelet": {"maxPods": 100 + int(self._new_value())}}
+        self._set_version(NEW_VERSION)
+
+    async def roll_back(self) -> None:
+        """Take an upgrade back, at any moment of it. If there was none, begin one first."""
+        if not any(image["ref"].endswith(NEW_VERSION) for image in self._spec.get("images", ())):
+            self._set_version(NEW_VERSION)
+            await self.wait(self._rng.choice((10, 40, 120)))
+        self._set_version(OLD_VERSION)
+
+    async def change_setting(self) -> None:
+        """Change a setting of the kubelets. Validation refuses that without images."""
+        if self._spec.get("images"):
+            self._spec["kubeadm"] = {"kubelet": {"maxPods": 100 + int(self._new_value())}}
+            self._apply()
+
+    async def require_approval(self) -> None:
+        """From now on, updates wait for a person, who does not look before the end."""
+        self._spec["rollout"] = {"approval": "Manual"}
+        await self._rng.choice((self.upgrade, self.change_setting))()
+
+    async def add_host(self) -> None:
+        """Add a worker or a control-plane host. Nothing joins an adopted cluster without images."""
+        role = self._rng.choice(("worker", "control-plane")) if len(self._control_plane()) < 3 else "worker"
+        if self._spec.get("images"):
+            number = 30 + int(self._new_value())
+            self._spec["hosts"].append(specs.host(f"n{number}", number, role))
+            self._apply()
+
+    async def remove_host(self) -> None:
+        """Take a host out of the spec."""
+        if hosts := [host for host in self._spec["hosts"] if self._can_do_without(host)]:
+            host = self._rng.choice(hosts)
+            self._spec["hosts"].remove(host)
+            self._removed[host["name"]] = {**host, "maintenance": False}
+            self._apply()
+
+    async def lose_host(self) -> None:
+        """A machine is gone for good. It is given up at once, or only at the end."""
+        hosts = [host for host in self._spec["hosts"] if self._can_do_without(host)]
+        if hosts := [host for host in hosts if host["name"] != "m1" or not self._has_foreign_hosts()]:
+            name = self._rng.choice(hosts)["name"]
+            self._lost.add(name)
+            self._sim.model.power_off(self._sim.model.machine(name))
+            if self._rng.random() < 0.5:
+                self._give_up_lost_hosts()
+
+    async def new_recipe(self) -> None:
+        """A newer operator starts, which has another recipe of the built-in images."""
+        await self._sim.operators[-1].kill()
+        self._sim.images.recipe += 1
+        self._sim.start()
+
+    async def adopt(self) -> None:
+        """The cluster turns out to be another tool's, and is adopted."""
+        sim, network = self._sim, specs.spec().network
+        await sim.operators[-1].kill()
+        foreign.disown(sim.model, sim.state_id(), {"podSubnet": str(network.pod_subnet), "serviceSubnet": str(network.service_subnet)})
+        sim.management = FakeManagement(sim.name)
+        self._spec |= {"adopt": True, "images": [], "certificates": {**SETTINGS["certificates"], "extraSANs": FOREIGN_NAMES}}
+        self._records.clear()
         self._apply()
+        await self.create()
+
+    async def convert(self) -> None:
+        """Name a built-in image for an adopted cluster."""
+        if not self._spec.get("images"):
+            self._set_version(self._rng.choice((OLD_VERSION, NEW_VERSION)))
 
     async def take_snapshots(self) -> None:
         """Ask for snapshots. On one host they may be damaged from now on, so that it keeps older ones."""
@@ -255,7 +402,8 @@ class Administrator:
         machine, hosts = self._sim.model.machine(host["name"]), self._control_plane()
         self._sim.model.power_off(machine)
         first_loss = ACKNOWLEDGE_LOST_ANNOTATION not in self._annotations and "m9" not in self._sim.model.machines
-        if machine in hosts and len(hosts) == 3 and first_loss and self._rng.random() < 0.5:
+        replaceable = len(hosts) == 3 and first_loss and not self._lost and not self._has_foreign_hosts()
+        if machine in hosts and replaceable and self._rng.random() < 0.5:
             self._spec["hosts"].remove(host)
             self._spec["hosts"].append(specs.host("m9", 9, "control-plane"))
             self._apply({ACKNOWLEDGE_LOST_ANNOTATION: f"{machine.name}={machine.machine_id}"})
@@ -282,7 +430,17 @@ class Administrator:
         await self.wait(60)
         await self.switch_on()
 
+    async def move_gently(self) -> None:
+        """All machines get a second address, which becomes their node address."""
+        subnet = f"10.{self._new_value()}.8"
+        for host in () if self._has_foreign_hosts() else self._spec["hosts"]:
+            host["nodeIP"] = f"{subnet}.{host['address'].rpartition('.')[2]}"
+            self._sim.model.network.put(host["nodeIP"], self._sim.model.machine(host["name"]))
+        self._apply()
+
     def _renumber(self, hosts: list[dict[str, Any]]) -> None:
+        if self._has_foreign_hosts():
+            return
         subnet = f"10.{self._new_value()}.7"
         for host in hosts:
             host["address"] = f"{subnet}.{host['address'].rpartition('.')[2]}"
@@ -290,10 +448,11 @@ class Administrator:
         self._apply()
 
     async def switch_on(self) -> None:
-        """All machines return, with sound disks."""
+        """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
             machine.damages_snapshots = False
-            self._sim.model.power_on(machine)
+            if machine.name not in self._lost:
+                self._sim.model.power_on(machine)
 
 
 OPERATIONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
@@ -312,3 +471,18 @@ OPERATIONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
 """The order matters: a seed selects by position."""
 MOVES: dict[str, Callable[[Administrator], Awaitable[None]]] = {"move": Administrator.move_host, "move-all": Administrator.move_all}
 SPACE: dict[str, Callable[[Administrator], Awaitable[None]]] = {"full-etcd": Administrator.fill_etcd}
+EDITS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "rollback": Administrator.roll_back,
+    "setting": Administrator.change_setting,
+    "approval": Administrator.require_approval,
+    "add-host": Administrator.add_host,
+    "remove-host": Administrator.remove_host,
+    "lost-host": Administrator.lose_host,
+    "second-address": Administrator.move_gently,
+}
+ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "built-in": Administrator.new_recipe,
+    "adopt": Administrator.adopt,
+    "convert": Administrator.convert,
+}
+"""They are drawn by themselves, because they decide what kind of cluster it is."""

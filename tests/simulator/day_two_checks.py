@@ -34,10 +34,13 @@ class Checks:
         self._authorities: set[str] = set()
         self.rotations = 0
         """How often a person has asked for new certificate authorities."""
+        self.waits_without_data: set[str] = set()
+        """Phases with a wait that is only a text. No cycle through it can be found."""
 
     def report(self, report: Report) -> None:
         """Check a report of the operator, and the model at that moment."""
         invariants.check(self._sim, report)
+        self.waits_without_data.update(a.phase for plan in report.plans.values() for a in plan.actions if a.waiting_for and not a.awaited)
         if report.ready:
             self._record(self._false_ready(report))
         self.model()
@@ -111,11 +114,14 @@ class Checks:
         spec, pki = report.view.spec, self._sim.management.pki
         kube = self._sim.model.kube_of(report.view.state.cluster_id)
         assert kube is not None and pki is not None
+        if not spec.images:  # an adopted cluster runs whatever it runs
+            return
         version = str(spec.images[0].ref).rpartition(":")[2]
         yield from upgrades.not_running([self._sim.model.machine(str(h.name)) for h in spec.hosts if not h.maintenance], version)
         if kube.version != version:
             yield f"Ready although hosts would join with {kube.version} instead of {version}"
-        if not self._used_keys <= set(_keys(pki.encryption)):
+        own_keys = not report.view.state.adopted  # an adoption warns that the keys of another tool are not in the records
+        if own_keys and not self._used_keys <= set(_keys(pki.encryption)):
             yield "Ready although the records lack a key that has encrypted Secrets"
 
 

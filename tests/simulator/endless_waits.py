@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from sealcluster.api.conditions import ConditionType
+from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.status import ConditionStatus
 from sealcluster.engine.progress_deadline import DEADLINE
 from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
@@ -39,6 +39,13 @@ class WaitChecks:
             if now - self._since[text] >= patience:
                 self._since[text] = float("inf")  # once is enough
                 self._model.violate(f"{text} (Ready: {report.conditions[ConditionType.READY].message})")
+
+
+def names_a_way_out(report: Report) -> bool:
+    """True if the cluster is Stalled with a remedy. That a wait has timed out tells nobody what to do."""
+    causes = [problem for problem in report.problems if problem.terminal]
+    timed_out = any(", for more than " in problem.message or problem.reason == Reason.WAIT_TIMED_OUT for problem in causes)
+    return _stalled(report) and not timed_out and all(problem.remedy for problem in causes)
 
 
 def _findings(report: Report) -> Iterator[tuple[str, float]]:

@@ -6,6 +6,7 @@ With ``--crash SCENARIO`` instead: repeats that scenario with a crash before, du
 from __future__ import annotations
 
 import argparse
+import gc
 import logging
 import os
 import sys
@@ -86,6 +87,7 @@ def _runs(options: argparse.Namespace) -> int:
     bad: list[int] = []
     totals: Counter[str] = Counter()
     started = time.monotonic()
+    gc.freeze()  # the collector need not walk through all modules again and again
     for outcome, counts in _outcomes(options):
         totals.update(counts)
         if options.trace and (outcome.problems or options.runs == 1):

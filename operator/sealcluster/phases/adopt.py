@@ -191,11 +191,11 @@ def _converted(state: StateRecord, name: str) -> StateRecord:
 def _reason_not_to_convert(view: ClusterView) -> str:
     hosts = [h for h in view.hosts.values() if h.entry is not None]
     if away := next((h.name for h in hosts if h.facts is None or h.leaving), ""):
-        return f"{away} to {'leave' if view.hosts[away].leaving else 'answer'}"
+        return waits.removal(away) if view.hosts[away].leaving else waits.answer(away)
     if not all(view.desired_images(h) for h in hosts):
         return waits.CLUSTER_IMAGES
     if missing_approval(view, Adopt.name) or closed_window(view, Adopt.name):
-        return "its approval" if missing_approval(view, Adopt.name) else "a maintenance window"
+        return waits.for_person("its approval") if missing_approval(view, Adopt.name) else waits.for_time("a maintenance window")
     return "" if view.leader is not None else waits.for_health("an API server")
 
 

@@ -19,6 +19,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.htpasswd import htpasswd
+from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import PARTS_REPOSITORY, common_layers, parts_digest, parts_present, registry_serves, rootfs_ready
 from sealcluster.rules.environment import host_env, registry_user
@@ -51,15 +52,16 @@ class DistributeRegistry(Phase):
             if self._send_early(view, host):
                 actions.append(Action(self.name, SEND, host.name, "the registry will need them", parallel=UPLOAD_QUEUE, upload=True))
             if not outdated and not rootfs_ready(view, host):
-                actions.append(Action(self.name, START, host.name, "it does not serve", "the root file system"))
+                actions.append(Action(self.name, START, host.name, "it does not serve", waits.ITS_ROOTFS))
             elif not host.done(REGISTRY_JOB, None if outdated else _registry_digest(view, host)):
                 actions.append(Action(self.name, START, host.name, "it does not serve", job=REGISTRY_JOB))
             elif not host.done(PARTS_JOB, parts_digest(view, host)) and len(view.desired) > 1:
-                waiting_for = "" if registry_serves(view, host) else "the registry to answer"
+                waiting_for = "" if registry_serves(view, host) else waits.for_health("the registry to answer", host.name)
                 actions.append(Action(self.name, OFFER, host.name, "they download it from here", waiting_for, watch=(host.name,)))
             elif not tree_ready(view, host):
-                waiting_for = "the images that are being sent" if f"{host.name}/{UPLOAD_QUEUE}" in view.running else ""
-                waiting_for = f"the images for {view.unresolved_architecture}" if view.unresolved_architecture else waiting_for
+                waiting_for = waits.for_time("the images that are being sent") if f"{host.name}/{UPLOAD_QUEUE}" in view.running else ""
+                if view.unresolved_architecture:
+                    waiting_for = waits.for_step(f"the images for {view.unresolved_architecture}", "pull-images")
                 actions.append(Action(self.name, SYNC, host.name, "it lacks images", waiting_for, upload=True, job=TREE_JOB))
             else:
                 done += 1

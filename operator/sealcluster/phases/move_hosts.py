@@ -26,7 +26,7 @@ from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.rules import waits
 from sealcluster.rules.etcd_restore import ETCD_RESTORE, members
 from sealcluster.rules.firewall import opening
-from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of, ours
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import MOVE_JOB, address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
 
@@ -214,6 +214,8 @@ def _member_update(view: ClusterView, moved: list[HostView]) -> Iterator[Action]
     waiting_for = "" if healthy else waits.ETCD
     if busy := next((h.name for h in view.joined_control_plane if running_job(h, *ETCD_JOBS)), ""):
         waiting_for = waits.etcd_change(busy)
+    elif removal := next((action for action in view.running.values() if action.type is REMOVE_MEMBER), None):
+        waiting_for = waits.etcd_change(removal.host)
     elif any(action.key not in view.failures for action in _redirects(view)):
         waiting_for = waits.for_step("etcd's redirects", MoveHosts.name, action=REDIRECT.name)
     yield _action(view, UPDATE_MEMBER, (healthy or able)[0].name, "it has moved", waiting_for, subject=able[0].name, job=ETCD_JOB)

@@ -40,7 +40,7 @@ from sealcluster.rules.certificates import (
 from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
-from sealcluster.rules.names import REPLACE_AUTHORITIES
+from sealcluster.rules.names import REACHABLE_API_SERVER, REPLACE_AUTHORITIES
 from sealcluster.rules.requests import requested
 
 CREATE = ActionType("create", "create new certificate authorities", Stops.NOTHING)
@@ -115,6 +115,8 @@ class ReplaceAuthorities(Phase):
                 waiting_for = END_OF_MAINTENANCE
             elif host.facts is None:
                 waiting_for = waits.ITS_ANSWER
+            elif not view.cluster.reachable:  # without the Nodes, a control-plane host that does not answer is not among `old`
+                waiting_for = REACHABLE_API_SERVER
             elif old:
                 waiting_for = waits.certificates(old[0])
             elif unready not in ("", host.name):

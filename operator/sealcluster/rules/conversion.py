@@ -16,7 +16,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.foreign_cluster import hand_edit, missing_edits, section, stored
 from sealcluster.rules import waits
 from sealcluster.rules.check import Check
-from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.foreign_cluster import ForeignCluster, judged, some
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
@@ -62,6 +62,8 @@ def _registry(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
     for host in view.registry_hosts:
         if serving and host.name not in serving:
             yield judged("registry", f"the images in the registry on {serving[0]} would be lost", f"give {serving[0]} the role registry")
+        elif host.done(REGISTRY_JOB):
+            continue  # the records are older than the conversion, and the registry is ours
         elif not serving and host.facts is not None and view.spec.registry.port in host.facts.listening:
             text = f"port {view.spec.registry.port} is in use, which the cluster's registry needs"
             yield judged("registry", text, "free it, or give the role registry to another host", host.name)

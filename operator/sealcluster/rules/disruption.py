@@ -21,6 +21,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
+from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import running_job
 from sealcluster.rules.node_addresses import MOVE_JOB
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
@@ -225,7 +226,7 @@ def _target(action: Action) -> str:
 
 def _takes_the_turn(view: ClusterView, action: Action) -> bool:
     """True if no other control-plane host may be stopped beside this action."""
-    if action.type.stops not in _STOPS_AT_ONCE and action.job != JOIN_JOB:
+    if action.type.stops not in _STOPS_AT_ONCE and action.job not in (JOIN_JOB, ETCD_JOB):
         return False
     host = view.hosts.get(_target(action))
     return host is not None and host.was_control_plane

@@ -132,12 +132,13 @@ def differences(view: ClusterView) -> dict[str, str]:
 def lost(view: ClusterView, host: HostView, phase: str) -> Problem:
     """The problem of a host that must be removed and does not answer."""
     why = host.error.message if host.error else f"another machine (machine-id {host.facts.machine_id if host.facts else '?'}) answers there"
+    moved = "if it has another address now, put it into spec.hosts with that address until it answers; else " if host.spec is None else ""
     return Problem(
         Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT,
         f"{host.name} ({host.address}) must be removed and cannot be reached: {why}",
         host.name,
         phase,
-        f"bring it back to have it cleaned or, if it is lost for good: {acknowledge(view, host)}",
+        f"{moved}bring it back to have it cleaned or, if it is lost for good: {acknowledge(view, host)}",
         terminal=host.error is None or host.error.terminal or host.failures >= PATIENCE,
     )
 

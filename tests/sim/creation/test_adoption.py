@@ -4,6 +4,7 @@ import pytest
 
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
+from sim.etcd.common import command_in
 from sim.simulate import cluster, rows, simulate
 from sim.updates.common import Watch, versions
 from simulator import scenarios
@@ -187,3 +188,20 @@ def test_hosts_are_prepared_in_turn_and_a_reset_in_the_middle_of_the_conversion_
             machine.units.table.clear()
 
     simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+def test_records_from_before_a_conversion_do_not_mistake_our_registry_for_another_program():
+    async def scenario(sim):
+        await adopt(sim, "m1")
+        await sim.settled()
+        before, spec = sim.management.state, with_names(adopted("m1", images=BUILT_IN))
+        sim.submit(spec)
+        await sim.until(lambda r: r.view.hosts["m1"].done("registry-tree"))
+        await sim.operators[-1].kill()
+        sim.management.state = before
+        sim.management.version += 1
+        sim.start()
+        report = await sim.until(lambda r: r.blocked or r.ready)
+        await sim.apply(spec, 900, annotations=command_in(report.assessment.blocked.message) if report.blocked else {})
+
+    simulate(cluster("m1"), scenario)

@@ -1,11 +1,22 @@
 """A host may get another address in the middle of anything else."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
-from sealcluster.api import RESTORE_ANNOTATION, RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, Reason
+from sealcluster.api import (
+    ACKNOWLEDGE_LOST_ANNOTATION,
+    RESTORE_ANNOTATION,
+    RETIRE_AUTHORITIES_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
+    Reason,
+)
+from sealcluster.core.plan import Action, Stops
 from sealcluster.phases import etcd_restore
+from sealcluster.phases.move_hosts import UPDATE_MEMBER, MoveHosts
+from sealcluster.rules.disruption import reason_not_to_disrupt
+from sealcluster.rules.host_removal import REMOVE_MEMBER
 from sealcluster.rules.node_addresses import must_move
 from sim.etcd.common import annotate, snapshot
 from sim.network.test_moves import NEW, moved, ship
@@ -83,3 +94,36 @@ def test_the_simulator_notices_a_restore_that_does(monkeypatch):
     monkeypatch.setattr(etcd_restore, "cannot_stay", must_move)
     with pytest.raises(AssertionError, match=r"a cycle of waits: .*begin to restore etcd waits for m2 to move"):
         simulate(cluster(*THREE), restore_between_two_moves)
+
+
+def test_a_host_that_is_removed_before_it_has_answered_at_its_new_address_can_still_be_cleaned():
+    async def scenario(sim):
+        await sim.settled()
+        ship(sim.model, {"w1": NEW["w1"]})
+        sim.submit(cluster("m1"))
+        report = await sim.until(lambda report: report.blocked)
+        assert "put it into spec.hosts with that address" in report.assessment.blocked.message
+        await sim.apply(moved(("m1", "w1"), {"w1": NEW["w1"]}))
+        await sim.apply(cluster("m1"))
+        assert sim.clean("w1") == []
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_etcd_learns_new_addresses_and_drops_a_lost_member_one_after_another():
+    async def scenario(sim):
+        await sim.settled()
+        sim.model.power_off(sim.machine("m1"))
+        ship(sim.model, {name: NEW[name] for name in ("m2", "m3")})
+        sim.submit(moved(("m2", "m3"), NEW), annotations={ACKNOWLEDGE_LOST_ANNOTATION: f"m1={sim.machine('m1').machine_id}"})
+        report = await sim.until(lambda report: any(action.type is UPDATE_MEMBER for action in report.running.values()))
+        view = report.view
+        updating = {queue: action for queue, action in report.running.items() if action.type is UPDATE_MEMBER}
+        assert "tell etcd the new address" in reason_not_to_disrupt(replace(view, running=updating), view.hosts["m1"], Stops.MEMBER)
+        removing = {"m3": Action("remove-hosts", REMOVE_MEMBER, "m3", subject="m1")}
+        planned = MoveHosts().plan(replace(view, running=removing)).actions
+        assert [action.waiting_for for action in planned if action.type is UPDATE_MEMBER] == ["the etcd change on m3"]
+        await sim.settled()
+        assert sim.voters() == ["m2", "m3"]
+
+    simulate(cluster(*THREE), scenario)

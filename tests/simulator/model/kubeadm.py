@@ -112,15 +112,19 @@ def write_kubelet_config(machine: Machine, *, hardened: bool) -> None:
     machine.files.write(f"{KUBELET}/config.yaml", b"", 0o600 if hardened else 0o644)
 
 
+def _bootstrap_tls(kube: ModelKube, node: configs.NodeConfig, machine: Machine) -> None:
+    """Give the kubelet its client certificate. kubeadm waits for that, even if the Node is registered later."""
+    validity = {"begins": true_time(), "expires": true_time() + kube.signing_duration}
+    certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **validity)
+    machine.files.write(KUBELET_CERTIFICATE, certificate.encode(), 0o600)
+    machine.files.write(KUBELET_AUTHORITY, kube.ca.encode())
+
+
 def _add_node(kube: ModelKube, node: configs.NodeConfig, machine: Machine, taints: tuple[Taint, ...], *, control_plane: bool) -> None:
     """Register the Node. Its kubelet then asks for a serving certificate, if the cluster's configuration says so."""
     added = kube.add_node(node.name, machine.name, control_plane=control_plane, taints=taints, arch=machine.hardware.arch)
     ips = [node.address, *filter(None, [node.ipv6])]
     former, added.addresses = added.addresses, frozenset({node.name, *ips})
-    validity = {"begins": true_time(), "expires": true_time() + kube.signing_duration}
-    certificate = certificate_texts.write("CERTIFICATE", node=node.name, issuer=certificate_texts.identity(kube.ca), link="", **validity)
-    machine.files.write(KUBELET_CERTIFICATE, certificate.encode(), 0o600)
-    machine.files.write(KUBELET_AUTHORITY, kube.ca.encode())
     machine.files.write(KUBELET_FLAGS, f"--node-ip={','.join(ips)}".encode())
     if kube.serving_bootstrap:
         kube.request_serving_certificate(node.name, former or added.addresses)  # kubelet reads them from its Node
@@ -168,6 +172,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
         raise Failed(1, "error execution phase upload-config: the API server does not answer")
     taints = config.node.effective_taints(control_plane=True)
     kube.serving_bootstrap = config.serving_bootstrap
+    _bootstrap_tls(kube, config.node, machine)
     _add_node(kube, config.node, machine, taints, control_plane=True)
     kube.configured = True
     _start_kube_proxy(run, kube)
@@ -273,6 +278,7 @@ async def register(run: Execution, config: configs.JoinConfig, kube: ModelKube) 
         "kubelet TLS bootstrap",
         lambda: run.model.control_planes.api_at(machine, kube.domain, kube.port, kube, run.now),
     )
+    _bootstrap_tls(kube, config.node, machine)
     taints = config.node.effective_taints(control_plane=config.control_plane)
     if config.control_plane or version_numbers(kube.version) < REGISTERS_LATER:
         _add_node(kube, config.node, machine, taints, control_plane=False)
