@@ -38,6 +38,7 @@ nav:
   - Hosts: hosts.md
   - SSH: ssh.md
   - Addresses: addresses.md
+  - Health of the pod network: pod-network.md
   - Control-plane address: control-plane-address.md
   - Hardening: security.md
   - Change a running cluster: operations.md

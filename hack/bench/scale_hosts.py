@@ -9,10 +9,12 @@ import resource
 import sys
 from collections import deque
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
+from sealcluster.core.network_facts import NetworkObjects, Outcome
 from sealcluster.core.ports import PKI, ApiServer, FactsQuery, HostTarget
 
 LIMIT = 1 << 26
@@ -92,7 +94,10 @@ class WireHost:
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Observe the host."""
         found: HostFacts = await self._wire.ask((self._name, query.preflight))
-        return found
+        if query.network is None:
+            return found
+        probed = (*query.network.pods, query.network.service, query.network.dns)
+        return replace(found, network_probe=dict.fromkeys(probed, Outcome.ANSWERED))
 
     def __getattr__(self, verb: str) -> Any:
         raise AssertionError(f"{self._name}: the operator called `{verb}` on a finished cluster")
@@ -110,6 +115,11 @@ class WireWorkloads:
     async def facts(self) -> ClusterFacts:
         """Nodes of the cluster."""
         found: ClusterFacts = await self._wire.ask("workload")
+        return found
+
+    async def network_objects(self) -> NetworkObjects:
+        """The objects of the pod network."""
+        found: NetworkObjects = await self._wire.ask("network")
         return found
 
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
@@ -131,7 +141,7 @@ def open_connections(path: str) -> int:
 async def serve(stored: dict[str, Any], path: str) -> None:
     """Answer requests until killed."""
     raise_file_limit()
-    answers = {**stored["hosts"], "workload": stored["workload"]}
+    answers = {**stored["hosts"], "workload": stored["workload"], "network": stored["network"]}
     connections = 0
 
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

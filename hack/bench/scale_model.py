@@ -25,8 +25,8 @@ LIMIT = 100_000.0
 def create(control_planes: int, workers: int) -> dict[str, Any]:
     """Create the cluster.
 
-    Returns `objects` of the namespace by plural and name, `hosts` (pickled facts by name and kind of query), `keys` (host keys) and `workload`
-    (pickled facts of the cluster).
+    Returns `objects` of the namespace by plural and name, `hosts` (pickled facts by name and kind of query), `keys` (host keys), `workload`
+    (pickled facts of the cluster) and `network` (pickled objects of its pod network).
     """
     management_plane.Model = lambda seed: Model(seed, 0.0)  # type: ignore[assignment,misc]  # a model without durations
     engine.Limits = lambda: budgets.Limits(10_000, 10_000)  # type: ignore[assignment,misc]  # and without limits for parallel work
@@ -50,8 +50,9 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
         endpoints = [ApiServer(name, entry.address, 6443) for name, entry in record.inventory.items() if "control-plane" in entry.roles]
         management = plane.processes[-1].manager.reports()[0].view
         assert management.pki is not None
-        facts = await plane.workloads.open("", endpoints, "apiserver.cluster.local", management.pki).facts()
-        stored["workload"] = pickle.dumps(facts)
+        workload = plane.workloads.open("", endpoints, "apiserver.cluster.local", management.pki)
+        stored["workload"] = pickle.dumps(await workload.facts())
+        stored["network"] = pickle.dumps(await workload.network_objects())
         await plane.end()
 
     clock.run(main(), limit=10 * LIMIT)

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.look import Look
+from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import (
     PKI,
@@ -301,6 +302,9 @@ class _CountedWorkload:
 
     async def bind_roles(self, *, admins: bool) -> None:
         await self._effects.change("workload: bind roles", lambda: self._inner.bind_roles(admins=admins))
+
+    async def network_objects(self) -> NetworkObjects:
+        return await self._effects.read(self._inner.network_objects)
 
     async def kubeadm_version(self) -> str:
         return await self._effects.read(self._inner.kubeadm_version)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import Any
 
 from sealcluster.api import SealClusterSpec
@@ -14,6 +15,9 @@ from simulator.model.control_plane import api_server_version, kubelet_version, v
 from simulator.model.machine import MANIFESTS, Machine
 from simulator.model.model import Model
 from simulator.simulation import Simulation
+
+TIME_TO_NOTICE = 90.0
+"""Seconds within which a fault of the pod network must end Ready."""
 
 
 def _false_claims(sim: Simulation, report: Report) -> list[str]:
@@ -45,8 +49,35 @@ def false_ready_claims(model: Model, spec: SealClusterSpec, cluster_id: str, *, 
     return found
 
 
+def broken_pod_network(sim: Simulation, report: Report) -> str:
+    """Return why pods of some hosts do not reach each other although this report says Ready; empty if they do, or it cannot know yet.
+
+    What SealCluster itself has caused counts at once. Faults from outside count once it has had the time to find them. Of another
+    network than the built-in one, silence proves nothing, so that is not checked.
+    """
+    kube, pods = sim.model.kube_of(report.view.state.cluster_id), sim.model.control_planes.pod_network
+    if not report.ready or kube is None or not report.view.network.built_in:
+        sim.pods_apart_since = None
+        return ""
+    now = sim.model.now()
+    nodes = [kube.nodes[h.name] for h in report.view.desired if not h.maintenance and h.name in kube.nodes]
+    for node in nodes:
+        agent, machine = pods.agents.get(node.machine), sim.model.machine(node.machine)
+        observed = report.view.hosts[node.name].facts
+        is_known = observed is not None and observed.boot_id == machine.boot_id and machine.address in observed.addresses
+        if is_known and machine.powered and len(nodes) > 1 and (agent is None or not pods.is_set_up(node, now)):
+            return f"Ready although the pod network is not set up on {node.name}"
+    apart = next(((a.name, b.name) for a, b in pairwise(nodes) if not pods.works_between(a, b, now)), None)
+    sim.pods_apart_since = (sim.pods_apart_since or now) if apart else None
+    if apart and sim.pods_apart_since and now - sim.pods_apart_since > TIME_TO_NOTICE * sim.pace.factor():
+        return f"Ready although pods of {apart[0]} and {apart[1]} have not reached each other for {TIME_TO_NOTICE:.0f} s"
+    return ""
+
+
 def check(sim: Simulation, report: Report) -> None:
     """Check one report. Records each broken invariant as a violation."""
+    if broken := broken_pod_network(sim, report):
+        sim.model.violate(broken)
     for claim in _false_claims(sim, report):
         sim.model.violate(claim)
     check_versions(sim.model, report.view.state.cluster_id)

@@ -77,6 +77,8 @@ class Simulation:
         self.store = FakeStore()
         self.pace = Pace()
         """Polling pace, shared by all operators of this process. Several simulations may share one."""
+        self.pods_apart_since: float | None = None
+        """Since when reports say Ready although pods do not reach each other."""
         self.desired: Desired | None = None
         self.operators: list[Operator] = []
         self.on_report: Callable[[Report], None] = lambda _report: None

@@ -78,6 +78,13 @@
   annotations:
     summary: The members of etcd differ from the hosts of SealCluster {{ $labels.namespace }}/{{ $labels.name }}
     description: etcd may tolerate fewer failures than the hosts suggest. The condition EtcdHealthy has the remedy.
+- alert: SealClusterNetworkBroken
+  expr: sealcluster_network_broken == 1
+  for: 5m
+  labels: {severity: critical}
+  annotations:
+    summary: The pod network of SealCluster {{ $labels.namespace }}/{{ $labels.name }} is broken
+    description: Pods do not reach each other, a Service or DNS on some hosts. The condition NetworkHealthy names the hosts and the likely cause.
 - alert: SealClusterRecordsMissing
   expr: sum by (namespace, name, reason) (sealcluster_problems{reason=~"PKIMissing|PKIInvalid|StateUnreadable"}) > 0
   for: 1m

@@ -26,6 +26,7 @@ class ConditionType(StrEnum):
     CONTROL_PLANE_HEALTHY = "ControlPlaneHealthy"
     ETCD_HEALTHY = "EtcdHealthy"
     WORKERS_READY = "WorkersReady"
+    NETWORK_HEALTHY = "NetworkHealthy"
     ENDPOINT_REACHABLE = "EndpointReachable"
     GUESTS_APPLIED = "GuestsApplied"
     CERTIFICATES_VALID = "CertificatesValid"
@@ -136,6 +137,9 @@ class Reason(StrEnum):
     REBOOT_FAILED = "RebootFailed"
     DRAIN_BLOCKED = "DrainBlocked"
     ENDPOINT_UNREACHABLE = "EndpointUnreachable"
+
+    # NetworkHealthy
+    NETWORK_UNHEALTHY = "NetworkUnhealthy"
 
     # GuestsApplied
     GUEST_FAILED = "GuestFailed"

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import typer
 
-from sealcluster.api import InvalidSealCluster, SealCluster, validate_change
+from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
@@ -46,6 +46,8 @@ def apply_request(context: Context, command: str, request: Request, wait: WaitOp
         _validate(context, records, before, request.cluster)
         _check_lost_hosts(context, records, request.cluster, wait)
         cluster = _store(context, records, before, request)
+        if command == "retry":
+            cluster = annotated(cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))})
         report = _reconcile(context, records, cluster, wait, output)
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 

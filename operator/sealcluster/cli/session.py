@@ -8,7 +8,7 @@ import socket
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, SealCluster, validate_change
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster, validate_change
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.cli.state.readonly import NoImages
@@ -38,6 +38,7 @@ def desired_of(cluster: SealCluster, lost: Mapping[str, str] | None = None) -> D
         deleting=cluster.deleting,
         annotations=annotations,
         labels=dict(meta.labels),
+        retry=annotations.get(RETRY_ANNOTATION, ""),
         keeps_annotations=False,
     )
 

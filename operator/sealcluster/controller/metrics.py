@@ -34,6 +34,7 @@ class ReportCollector(Collector):
         """Return the current values."""
         ready = GaugeMetricFamily("sealcluster_ready", "1 when the cluster matches its spec and is healthy.", labels=OBJECT)
         blocked = GaugeMetricFamily("sealcluster_blocked", "1 when manual action is required and nothing else can continue.", labels=OBJECT)
+        network = GaugeMetricFamily("sealcluster_network_broken", "1 when pod traffic, Services or DNS are proven broken.", labels=OBJECT)
         hosts = GaugeMetricFamily(
             "sealcluster_hosts", "Number of hosts by state. A host counts in every state that applies.", labels=(*OBJECT, "state")
         )
@@ -58,6 +59,7 @@ class ReportCollector(Collector):
             labels = (view.namespace, view.name)
             ready.add_metric(labels, float(report.ready))
             blocked.add_metric(labels, float(report.conditions[C.STALLED].status is ConditionStatus.TRUE))
+            network.add_metric(labels, float(bool(view.network.faults)))
             running.add_metric(labels, len(report.running))
             planned.add_metric(labels, sum(len(plan.actions) for plan in report.plans.values()))
             for state, number in _host_states(report).items():
@@ -76,7 +78,7 @@ class ReportCollector(Collector):
             if view.backups is not None:
                 backup.add_metric(labels, view.backups.found[0].stored if view.backups.found else 0.0)
         count = GaugeMetricFamily("sealcluster_objects", "SealClusters that this process manages and has observed.", value=len(reports))
-        yield from (count, ready, blocked, hosts, running, planned, problems, expiry, newest, interval, backup)
+        yield from (count, ready, blocked, network, hosts, running, planned, problems, expiry, newest, interval, backup)
 
 
 class EtcdCollector(Collector):

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.generation import Generation
+from sealcluster.core.network_facts import NetworkProbe
 
 
 @dataclass(frozen=True, slots=True)
@@ -252,6 +253,8 @@ class HostFacts:
     """By file name of a static pod's manifest, its first container image."""
     balancer_crash: str = ""
     """Name, exit code and last lines of the container of a load balancer that does not answer, if it has failed again after a restart."""
+    network_probe: NetworkProbe | None = field(default=None, compare=False)
+    """The outcomes of `FactsQuery.network`. Decisions use the verdict on all probes instead."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
     kubelet_certificate: str = ""

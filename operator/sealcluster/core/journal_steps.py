@@ -23,3 +23,10 @@ DEFRAGMENT_JOB = "etcd-defragment"
 """Its digest tells at which revision the member of etcd was defragmented."""
 ETCD_PATCH_JOB = "etcd-patch"
 """The member of etcd took a later patch before an upgrade."""
+
+MOVE_JOB = "move"
+HOST_PODS_JOB = "restart-host-pods"
+"""The pods in the host's network were restarted."""
+
+NETWORK_CHANGING_JOBS = (INIT_JOB, JOIN_JOB, INIT_SCRIPT, SETTINGS_JOB, UPGRADE_JOB, MOVE_JOB, HOST_PODS_JOB)
+"""After any of these, the host's part of the pod network has to prove itself again."""

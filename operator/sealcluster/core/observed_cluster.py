@@ -15,6 +15,7 @@ from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
+from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.core.waits import for_health
@@ -34,6 +35,13 @@ ARCHITECTURES = ("amd64", "arm64")
 
 ARCH_LABEL = "kubernetes.io/arch"
 """Label that the kubelet sets on its Node."""
+
+
+def is_pod_network(spec: SealClusterSpec, image: ImageInfo) -> bool:
+    """Return True if the spec says that the image is the pod network, else if the image does."""
+    entry = spec.image(image.name)
+    declared = entry.pod_network if entry else None
+    return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +75,9 @@ class ObservedCluster:
     destinations: Mapping[str, ImageInfo] = field(default_factory=dict)
     """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
     cluster: ClusterFacts = field(default_factory=ClusterFacts)
+    network: NetworkVerdict = field(default_factory=NetworkVerdict)
+    retried_at: float | None = None
+    """When a person asked to retry, by the wall clock; None once the pod network's objects were found in place since."""
     pki: PKI | None = field(default=None, repr=False)
     registry_password: str = field(default="", repr=False)
     running: Mapping[str, Action] = field(default_factory=dict)
@@ -303,9 +314,7 @@ class ObservedCluster:
 
     def is_pod_network(self, image: ImageInfo) -> bool:
         """True if the spec says so, else if the image does. Nodes become Ready with it, and it works for hosts that join later."""
-        entry = self.spec.image(image.name)
-        declared = entry.pod_network if entry else None
-        return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
+        return is_pod_network(self.spec, image)
 
     @cached_property
     def rootfs(self) -> ImageInfo | None:

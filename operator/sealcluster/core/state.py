@@ -148,6 +148,8 @@ class Pending(StrEnum):
     """kube-proxy and CoreDNS."""
     NODES = "nodes"
     SECRETS = "secrets"
+    ADDRESSES = "addresses"
+    """What pods in the hosts' network have stored of addresses that have changed, such as Flannel's annotations."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -247,6 +249,8 @@ class StateRecord(Record):
     """True from the start of an adopted cluster's conversion to a built-in image. Until then, nothing is installed or cleaned there."""
     upgrade_start: str = ""
     """Kubernetes version from which the upgrade over several minor versions began; empty at all other times."""
+    network_worked_before: str = ""
+    """Digest of the rollout under way, if the pod network worked before one of its updates began. It then stops where it breaks the network."""
     pki_created: bool = False
     first_keys: Mapping[str, FirstKey] = field(default_factory=dict)
     """By host name, for hosts in the spec that are not in the inventory yet. The inventory then keeps the key."""

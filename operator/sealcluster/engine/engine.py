@@ -96,6 +96,8 @@ class Engine:
         self._observer.desired = desired  # until the next pass has read the record, see `_follow_wanted`
         if desired.spec.paused:  # before the next pass, which first observes every host
             self._scheduler.pause()
+        if desired.retry and desired.retry != old.retry:
+            self._observer.retried_at = self._ports.clock.now()
         if (old.generation, old.retry, old.deleting) != (desired.generation, desired.retry, desired.deleting):
             self._observer.reset_backoff()
         self._changed.set()
@@ -110,6 +112,7 @@ class Engine:
 
         `backups`: also list the backups in the S3 store.
         """
+        self._observer.network.conclusive = True
         await self._state_store.peek()
         await self._observer.observe_all()
         view = self._observer.view({})
@@ -142,7 +145,9 @@ class Engine:
         try:
             await self._state_store.take_over(self._ports.new_id, self._accept)
             self._follow_wanted()
-            await self._observer.observe_all()
+            if self._wanted.retry and not self._wanted.keeps_annotations:  # the operator may have served its annotation long ago
+                self._observer.retried_at = self._ports.clock.now()
+            await self._observer.observe_first()
             self._resolver.forget_others()
             if until is not None:
                 self._until = until
@@ -218,6 +223,7 @@ class Engine:
         report = self._report(view, plans)
         if report.ready:
             self._polling.settled()
+        self._observer.network.changing = self._polling.settling(view.monotonic)
         self._listener(report)
         if self._reported is not None:
             self._reported.release()

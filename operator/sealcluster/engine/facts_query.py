@@ -8,6 +8,7 @@ from sealcluster.api import Host, Reboot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.key_files import SIGNING_FILES
+from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
@@ -18,7 +19,7 @@ MAX_PROBED = 100
 """Hosts that want to join to which a control-plane host connects at each observation."""
 
 
-def facts_query(known: Knowledge, name: str) -> FactsQuery:
+def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None) -> FactsQuery:
     """What to ask of this host now."""
     host = HostView(name, known.host_spec(name), known.state.inventory.get(name))
     touched = host.entry is not None
@@ -36,6 +37,7 @@ def facts_query(known: Knowledge, name: str) -> FactsQuery:
         certificates=certificates,
         probe=probe,
         balancers=balancers,
+        network=network,
         ports=ports,
         preflight=checked,
         ssh_address=host.spec is not None and host.spec.by_name,

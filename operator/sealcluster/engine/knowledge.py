@@ -6,11 +6,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import Host
+from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.observed_cluster import is_pod_network
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import Action, Failure, Hold, Problem
+from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI, ApiServer, Workload
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.state import StateRecord
@@ -19,6 +22,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import SecretCache
+from sealcluster.engine.network_monitor import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.state_store import StateStore
@@ -52,6 +56,9 @@ class Knowledge:
     """Hosts that the last plan wants to drain."""
     began: float = field(default_factory=monotonic)
     """Monotonic time at which this operator began to observe the cluster."""
+    network: NetworkMonitor = field(default_factory=NetworkMonitor)
+    retried_at: float | None = None
+    """See `ObservedCluster`."""
     secrets: SecretCache = field(init=False)
     backup_store: BackupStore = field(init=False)
     _hosts: tuple[int, dict[str, Host]] = (0, {})
@@ -95,6 +102,20 @@ class Knowledge:
         assert self.pki is not None
         return self.ports.workloads.open(f"{self.desired.namespace}/{self.desired.name}", endpoints, view.server_name, self.pki)
 
+    def network_verdict(self) -> NetworkVerdict:
+        """Return whether the network works on the hosts that are at work now."""
+        self.network.follow(self.desired.spec, self.state, self.cluster, built_in=self._has_built_in_network())
+        return self.network.verdict()
+
+    def _has_built_in_network(self) -> bool:
+        """Return True if the built-in pod network was applied. The records tell that before any image is loaded."""
+        spec, state = self.desired.spec, self.state
+        images = next(iter(self.images.values()), ())
+        names = {image.name for image in images if recipe_of(image) and is_pod_network(spec, image)}
+        names |= {name for name, record in state.images.items() if record.recipe and record.ref.startswith(f"{FLANNEL}:")}
+        applied = {name for name, record in state.guests.items() if record.rc == 0}
+        return any(spec.image(name) is not None for name in names & applied)
+
     def control_plane_view(self) -> ClusterView:
         """A view of the control-plane hosts alone: each of thousands of joins asks for it."""
         names = {name for name, entry in self.state.inventory.items() if "control-plane" in entry.roles}
@@ -115,6 +136,8 @@ class Knowledge:
             intermediate=dict(self.intermediate),
             destinations=dict(self.destinations),
             cluster=self.cluster,
+            network=self.network_verdict() if names is None else NetworkVerdict(),
+            retried_at=self.retried_at,
             pki=self.pki,
             registry_password=self.pki.registry_password if self.pki else "",
             running=dict(running),
@@ -144,6 +167,8 @@ def still_observed(known: Knowledge, view: ClusterView) -> bool:
     """True if records, hosts and the cluster's API are as in this view, and nothing waits for another attempt."""
     now = known.state, known.cluster, known.pki, known.problems, known.images
     if known.failures or now != (view.state, view.cluster, view.pki, view.problems, view.images):
+        return False
+    if known.network_verdict() != view.network:
         return False
     return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in known.observations.items())
 

@@ -76,11 +76,20 @@ class Observer(Knowledge):
         names = self.names()
         for gone in self.observations.keys() - set(names):
             del self.observations[gone]
+            self.network.saw_host(gone, None, None, monotonic())
         await self.observe_hosts(name for name in names if name not in skip)
         if self.first_keys.recorded(self.state, self.desired.spec) != self.state:
             await self._record_keys()
         await self._keep_secrets()
         await self.observe_cluster()
+
+    async def observe_first(self) -> None:
+        """Observe everything for the first time. The control plane goes ahead, because its API tells the hosts what to probe."""
+        await self.load_records()
+        if self.state.init.initialized:
+            await self.observe_hosts(self.control_plane_view().hosts)
+            await self.observe_cluster()
+        await self.observe_all(records=False)
 
     async def observe_hosts(self, names: Iterable[str]) -> None:
         """Observe these hosts side by side. A key that was accepted on first use is on record when this returns."""
@@ -167,7 +176,9 @@ class Observer(Knowledge):
             async with self.budgets.observe:
                 connection = self.ports.hosts.host(reach)
                 self.connections[name] = connection
-                facts = await connection.facts(facts_query(self, name))
+                began = monotonic()
+                probe = self.network.probe_for(name, began)
+                facts = await connection.facts(facts_query(self, name, probe.query if probe else None))
         except SealError as error:
             if number >= observation.finished:
                 self._failed(name, observation, error, number, now)
@@ -180,7 +191,8 @@ class Observer(Knowledge):
         if number < observation.finished:
             return  # an observation that began later was faster
         observation.finished = number
-        observation.facts, observation.facts_from = facts, (reach.address, reach.port)
+        self.network.saw_host(name, facts, probe, began)
+        observation.facts, observation.facts_from = replace(facts, network_probe=None), (reach.address, reach.port)
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
         observation.error, observation.failures, observation.retry_at = None, 0, 0.0
         observation.track_pods(now)
@@ -201,6 +213,7 @@ class Observer(Knowledge):
         remedy = remedy_for_swap(error, self.state, self.host_spec(name)) or error.remedy
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = None
+        self.network.saw_host(name, None, None, now)
         observation.track_pods(now)
 
     def check_certificates(self) -> None:
@@ -220,6 +233,19 @@ class Observer(Knowledge):
             self._finished, self.cluster = number, facts
             for name, observation in self.observations.items():
                 observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
+            await self._observe_network_objects()
+
+    async def _observe_network_objects(self) -> None:
+        self.network_verdict()
+        began, retried_at = monotonic(), self.retried_at
+        if retried_at is None and not self.network.objects_due(began):
+            return
+        objects = await self._probes.network_objects()
+        if objects is None:
+            return
+        self.network.saw_objects(objects, began)
+        if self.retried_at == retried_at and not self.network_verdict().lacks_objects:
+            self.retried_at = None
 
     async def observe_backups(self) -> None:
         """Observe the S3 store."""

@@ -88,6 +88,8 @@ class Polling:
 
     def interval(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> float:
         """Seconds until the next observation, if nothing happens before."""
+        if self._observer.network.undecided:
+            return POLL
         if report.ready:
             return HEALTH * self._pace.factor()
         if view.spec.paused:
@@ -109,6 +111,7 @@ class Polling:
         now = monotonic()
         due = now - self._refreshed_at >= (RESYNC / 4 if view.initialized else RESYNC)
         if report.ready and now - self._refreshed_at < RESYNC * self._pace.factor():
+            await self._observer.observe_hosts(sorted(self._observer.network.hosts_to_observe(now) - self._scheduler.hosts))
             await self._observer.observe_cluster()  # nothing else is going on that could wait for this
             return
         if report.ready:
@@ -120,7 +123,7 @@ class Polling:
         if view.problems:
             await self._observer.load_records()
         known = self._observer.observations
-        watched = self._scheduler.blocked | _watched(view, plans)
+        watched = self._scheduler.blocked | _watched(view, plans) | self._observer.network.hosts_to_observe(now)
         failing = {n for n, o in known.items() if o.error is not None and o.retry_at <= now}
         under_repair = {n for n in self._under_repair(view, report) if now - known[n].observed_at >= REPAIR}
         stale = {n for n, o in known.items() if now - o.observed_at >= RESYNC}

@@ -12,6 +12,7 @@ from sealcluster.core.ops import Value
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
+from sealcluster.host.network_probe import parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
 
@@ -42,6 +43,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "FILES": [path.removeprefix("/") for path in query.files],
         "DIRECTORIES": [path for path in query.directories if path.isprintable()],  # users write them, and each must be one line
         "PROBE": [*(f"{address} {port}" for address, port in query.probe), *(" ".join(map(str, balancer)) for balancer in query.balancers)],
+        "NETWORK": probe_lines(query.network),
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": TOOLS,
         "MODULES": MODULES,
@@ -125,6 +127,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         pod_images=host_records.pod_images(lines("pod-images")),
         static_pods=host_records.static_pods(lines("static-pods")),
         balancer_crash=_crash(lines("balancer-container")),
+        network_probe=parse_probe(query.network, lines("network")),
         kubelet_server=word("kubelet-server"),
         kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),

@@ -141,9 +141,9 @@ class KubeClient:
         answer = await self._send("POST", PODS, namespace, name, subresource="eviction", body=body, query=query, accept=(404,), attempts=1)
         return answer.status != 404
 
-    async def raw(self, path: str) -> bytes:
+    async def raw(self, path: str, attempts: int | None = None) -> bytes:
         """GET a path that is not an object, such as ``/readyz``."""
-        return (await self._request("GET", path, f"getting {path} of {self.server}", accept=())).body
+        return (await self._request("GET", path, f"getting {path} of {self.server}", accept=(), attempts=attempts)).body
 
     async def _call(self, verb: str, resource: Resource, namespace: str | None = None, name: str | None = None, **how: Any) -> Object:
         answer = await self._send(verb, resource, namespace, name, **how)

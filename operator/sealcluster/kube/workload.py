@@ -18,11 +18,13 @@ from typing import TypeVar
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
+from sealcluster.kube.network import network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
 from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DAEMON_SETS, DEPLOYMENTS, NODES, SECRETS
 from sealcluster.kube.role_bindings import kubeadm_bindings
@@ -73,6 +75,10 @@ class KubeWorkload:
         except SealError as error:  # the API refuses: right after `kubeadm init` its roles do not exist yet
             log.warning("observing the cluster: %s", error)
         return ClusterFacts()
+
+    async def network_objects(self) -> NetworkObjects:
+        """Read the objects that the pod network, Services and DNS consist of."""
+        return await self._call(network_objects)
 
     async def kubeadm_version(self) -> str:
         """`kubernetesVersion` in the ConfigMap kubeadm-config; empty if it names none."""

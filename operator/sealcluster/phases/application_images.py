@@ -78,6 +78,9 @@ class ApplicationImages(Phase):
         previous = ""
         for image in (i for i in view.any_images if i.type == "application"):
             total += 1
+            if self._succeeded(view, image) and _must_be_applied_again(view, image):
+                actions.append(self._repetition(view, image))
+                continue
             if self._succeeded(view, image):
                 done += 1
                 continue
@@ -98,6 +101,14 @@ class ApplicationImages(Phase):
         watch = (on,) if waiting_for == KUBE_PROXY_START else ()
         why = "they have not succeeded yet"
         return Action(self.name, RUN, on, why, waiting_for, subject=image.name, watch=watch, job=_job(image))
+
+    def _repetition(self, view: ClusterView, image: ImageInfo) -> Action:
+        """Return the action that applies the pod network again. It is a repair, so it waits for no join and no update."""
+        on = view.leader.name if view.leader is not None else ""
+        waiting_for = "" if on else REACHABLE_API_SERVER
+        return Action(
+            self.name, RUN, on, why="objects of the pod network are gone", waiting_for=waiting_for, subject=image.name, job=_job(image)
+        )
 
     def _refusal(self, view: ClusterView, image: ImageInfo) -> Problem | None:
         """Commands that need the program `sealos` would fail halfway, or skip their work without a word."""
@@ -181,7 +192,7 @@ class ApplicationImages(Phase):
             await context.executor.run(host.name, await self._prepared(context, view, host, image), reason=Reason.GUEST_FAILED)
             return
         identity = application_digest(view, image)
-        if not host.done(step, identity) or before_restore(host, step):
+        if not host.done(step, identity) or before_restore(host, step) or _must_be_applied_again(view, image):
             job = await self._prepared(context, view, host, image)
             await self._record(context, image, GuestRecord(identity, STARTED, host.name, context.clock.now()))
             try:
@@ -210,6 +221,18 @@ class ApplicationImages(Phase):
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether all commands have succeeded."""
         return {ConditionType.GUESTS_APPLIED: provisioning(plan, "not all of the images' commands have succeeded yet")}
+
+
+def _must_be_applied_again(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if a person has asked to retry since this pod network was applied, and its objects are gone.
+
+    Nobody knows what another network consists of, so that must also leave the cluster unhealthy.
+    """
+    record = view.state.guests.get(image.name)
+    if view.retried_at is None or record is None or record.time >= view.retried_at:
+        return False
+    is_broken = view.network.built_in or not view.healthy or bool(view.network.remark)
+    return view.is_pod_network(image) and view.network.lacks_objects and is_broken
 
 
 def _job(image: ImageInfo) -> str:

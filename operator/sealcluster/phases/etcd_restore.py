@@ -23,7 +23,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import StateConflict
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import RETURN_JOB
+from sealcluster.core.journal_steps import HOST_PODS_JOB, RETURN_JOB
 from sealcluster.core.ops import (
     EtcdMember,
     Job,
@@ -41,11 +41,18 @@ from sealcluster.core.requests import with_refusal, with_served
 from sealcluster.core.state import Pending, Refusal, RestoreRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.steps.after_restore import REFRESH_JOB, delete_former_nodes, encrypt_secrets, refresh_configuration
+from sealcluster.phases.steps.after_restore import (
+    REFRESH_JOB,
+    delete_former_nodes,
+    encrypt_secrets,
+    record_present_addresses,
+    refresh_configuration,
+    restart_host_pods,
+)
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
-from sealcluster.rules.after_restore import next_refresh, pending_after_restore
+from sealcluster.rules.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
 from sealcluster.rules.etcd_restore import (
     ETCD_RESTORE,
     PREPARE_JOB,
@@ -67,7 +74,7 @@ from sealcluster.rules.etcd_restore import (
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
 from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
-from sealcluster.rules.node_addresses import cannot_stay
+from sealcluster.rules.node_addresses import at_rest, cannot_stay
 from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 from sealcluster.rules.restore_checks import (
     earlier_version,
@@ -93,6 +100,8 @@ ABORT = ActionType("abort", "abort the restore", Stops.NOTHING)
 RESUME = ActionType("resume", "start the control plane as it was", Stops.NOTHING)
 REFRESH = ActionType("refresh", "bring kubeadm's configuration up to date", Stops.NOTHING)
 DELETE_NODES = ActionType("delete-nodes", "delete the Nodes of hosts that have left", Stops.NOTHING)
+RESTART_PODS = ActionType("restart-host-pods", "restart the pods in the host's network", Stops.PODS)
+RECORD_ADDRESSES = ActionType("record-addresses", "record that the API has the hosts' present addresses", Stops.NOTHING)
 ENCRYPT = ActionType("encrypt", "encrypt all Secrets again", Stops.NOTHING)
 
 _JOBS = {
@@ -105,6 +114,7 @@ _JOBS = {
     PROMOTE: ETCD_JOB,
     RESUME: RESUME_JOB,
     REFRESH: REFRESH_JOB,
+    RESTART_PODS: HOST_PODS_JOB,
 }
 TAKEN_BACK = "the request was removed"
 
@@ -156,6 +166,10 @@ class EtcdRestore(Phase):
             await refresh_configuration(context, view, refresh)
         elif action.type is DELETE_NODES:
             await delete_former_nodes(context, view)
+        elif action.type is RESTART_PODS:
+            await restart_host_pods(context, view, view.hosts[action.host])
+        elif action.type is RECORD_ADDRESSES:
+            await record_present_addresses(context, view)
         elif action.type is ENCRYPT:
             await encrypt_secrets(context, view)
         elif action.type in (ADD, PROMOTE):
@@ -218,6 +232,21 @@ def _left_to_do(view: ClusterView) -> Iterator[Action]:
     for part, kind in ((Pending.NODES, DELETE_NODES), (Pending.SECRETS, ENCRYPT)):
         if part in view.state.restore.pending and view.cluster.reachable:
             yield _action(view, kind, "", why)
+    yield from _address_updates(view)
+
+
+def _address_updates(view: ClusterView) -> Iterator[Action]:
+    """Yield the restarts that bring the present addresses of moved hosts into the restored etcd. A move under way ends first."""
+    hosts = hosts_with_former_addresses(view)
+    if not hosts and Pending.ADDRESSES in view.state.restore.pending and view.cluster.reachable:
+        yield _action(view, RECORD_ADDRESSES, "", "etcd was restored")
+    for host in hosts:
+        if host.facts is None or host.maintenance or not at_rest(view, host):
+            continue
+        node = view.node(host)
+        has_address = node is not None and node.addresses.issuperset(view.ips(host))
+        waiting_for = "" if has_address else waits.for_health("its Node to have the present address", waits.OWN_HOST)
+        yield _action(view, RESTART_PODS, host.name, "the snapshot may have a former address of it", waiting_for)
 
 
 def _running(view: ClusterView) -> PhasePlan:

@@ -16,6 +16,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import HOST_PODS_JOB, MOVE_JOB
 from sealcluster.core.ops import EtcdMember, Job, MoveHost, RedirectPeers, RestartHostPods
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
@@ -28,7 +29,7 @@ from sealcluster.rules.etcd_restore import ETCD_RESTORE, members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
-from sealcluster.rules.node_addresses import MOVE_JOB, address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
+from sealcluster.rules.node_addresses import address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
 
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
 REDIRECT = ActionType("redirect", "lead etcd to the new addresses of its members", Stops.NOTHING)
@@ -37,7 +38,6 @@ UPDATE_MEMBER = ActionType("update-member", "tell etcd the new address of {subje
 FINISH = ActionType("finish", "restart the pods in the host's network", Stops.PODS)
 
 REDIRECT_JOB = "redirect-peers"
-PODS_JOB = "restart-host-pods"
 PEER_PORT = 2380
 WAITING_PORT = 2382
 """Members that take each other's addresses cannot change one by one, because no two may have the same URL. So one waits at the second port."""
@@ -76,8 +76,8 @@ class MoveHosts(Phase):
         elif action.type is UPDATE_MEMBER:
             await _update_member(context, view, view.hosts[action.subject], on=host.name)
         elif action.type is FINISH:
-            if not (host.facts is not None and host.done(PODS_JOB) and host.facts.after(PODS_JOB, MOVE_JOB)):
-                job = Job(PODS_JOB, digest(*view.ips(host)), RestartHostPods(), timeout=600)
+            if not (host.facts is not None and host.done(HOST_PODS_JOB) and host.facts.after(HOST_PODS_JOB, MOVE_JOB)):
+                job = Job(HOST_PODS_JOB, digest(*view.ips(host)), RestartHostPods(), timeout=600)
                 await executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
             await executor.update_state(lambda state: _with_moved_from(state, host.name, ""))
         else:
@@ -157,7 +157,7 @@ def _finishes(view: ClusterView, moved: list[HostView]) -> Iterator[Action]:
             waiting_for = waits.ITS_API_SERVER_TO_ANSWER
         elif node is None or not node.addresses.issuperset(view.ips(host)):
             waiting_for = waits.for_health("its Node to have the new address", waits.OWN_HOST)
-        yield _action(view, FINISH, host.name, "it has moved", waiting_for, job=PODS_JOB)
+        yield _action(view, FINISH, host.name, "it has moved", waiting_for, job=HOST_PODS_JOB)
 
 
 def _with_moved_from(state: StateRecord, name: str, address: str) -> StateRecord:

@@ -12,6 +12,7 @@ of etcd, which a person has to ask for.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
@@ -51,7 +52,7 @@ from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, n
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout_estimate import estimate
-from sealcluster.rules.rollout_gate import missing_restore
+from sealcluster.rules.rollout_gate import missing_restore, plan_digest
 from sealcluster.rules.rollout_progress import (
     begins_with_drain,
     needs_drain,
@@ -261,6 +262,8 @@ class Rollout(Phase):
             await executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
+        if action.disruptive:
+            await _record_working_network(context, view)
         if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
             # This release's service may differ. Its restart can move the address, so it waits for a person's update.
             await executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
@@ -306,6 +309,13 @@ class Rollout(Phase):
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
         job = Job(RESTART_PROXY_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
+
+
+async def _record_working_network(context: Context, view: ClusterView) -> None:
+    """Record that the pod network works before this update, so that the rollout stops if it breaks."""
+    rollout = plan_digest(view)
+    if view.network.works and view.state.network_worked_before != rollout:
+        await context.executor.update_state(lambda state: replace(state, network_worked_before=rollout))
 
 
 def _job(view: ClusterView, host: HostView, action: Action) -> Job | None:

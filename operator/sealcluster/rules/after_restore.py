@@ -10,10 +10,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import NamedTuple
 
+from sealcluster.core.digest import digest
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.journal_steps import JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.journal_steps import HOST_PODS_JOB, JOIN_JOB, MOVE_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.state import Pending
 from sealcluster.core.view import ClusterView
@@ -38,7 +39,7 @@ def pending_after_restore(view: ClusterView) -> tuple[str, ...]:
         return (Pending.NODES,)
     configuration = (Pending.VERSION,) if view.state.restore.version else (Pending.VERSION, Pending.SETTINGS, Pending.ADDONS)
     secrets = (Pending.SECRETS,) if view.state.encryption.request else ()
-    return (*configuration, Pending.NODES, *secrets)
+    return (*configuration, Pending.NODES, Pending.ADDRESSES, *secrets)
 
 
 def next_refresh(view: ClusterView) -> Refresh | None:
@@ -85,6 +86,22 @@ def _belongs_to(view: ClusterView, host: HostView | None) -> bool:
         return True
     joined_later = entry is not None and taken < entry.time - host.facts.skew
     return view.joined(host) and not joined_later
+
+
+def host_pods_digest(view: ClusterView, host: HostView) -> str:
+    """Return the identity of the restart of a host's pods after the latest restore."""
+    return digest(view.state.restore.request, *view.ips(host))
+
+
+def hosts_with_former_addresses(view: ClusterView) -> list[HostView]:
+    """Return the hosts of which the restored etcd may hold a former address, until the pods in their network have restarted.
+
+    Those are all that ever moved, because clocks cannot tell whether the snapshot is older, and those that do not answer.
+    """
+    if Pending.ADDRESSES not in view.state.restore.pending:
+        return []
+    hosts = (h for h in view.desired if view.joined(h) and (h.facts is None or MOVE_JOB in h.facts.journal))
+    return [h for h in hosts if not h.done(HOST_PODS_JOB, host_pods_digest(view, h))]
 
 
 def wait_for_refresh(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:

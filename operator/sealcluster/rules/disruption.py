@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_PATCH_JOB, INIT_SCRIPT, JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_PATCH_JOB, INIT_SCRIPT, JOIN_JOB, MOVE_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
@@ -23,7 +23,6 @@ from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
 from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import running_job
-from sealcluster.rules.node_addresses import MOVE_JOB
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (

@@ -6,11 +6,10 @@ from collections.abc import Iterable, Iterator
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import MOVE_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import ours
-
-MOVE_JOB = "move"
 
 
 def at_rest(view: ClusterView, host: HostView) -> bool:

@@ -14,6 +14,7 @@ from sealcluster.core.images import Revision, version_numbers
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import is_approved, unused_value
 from sealcluster.core.view import ClusterView
+from sealcluster.rules import waits
 from sealcluster.rules.kubernetes_versions import snapshot_from
 from sealcluster.rules.operating_system import task_text
 
@@ -80,3 +81,15 @@ def closed_window(view: ClusterView, phase: str) -> Problem | None:
         return None
     text = f"updates of hosts wait for the window {min(opens)[1]}"
     return Problem(Reason.OUTSIDE_MAINTENANCE_WINDOW, text, phase=phase, cluster=True)
+
+
+def reason_to_await_network(view: ClusterView) -> str:
+    """Return why the next update has to wait for the pod network; empty if it need not.
+
+    A network that was broken before this rollout holds nothing up, because the rollout may be what mends it.
+    """
+    if view.network.doubt:
+        return waits.for_time("the pod network to be checked")
+    if view.network.faults and view.state.network_worked_before == plan_digest(view):
+        return waits.for_person(f"the pod network, which worked before the last update: {view.network.fault}")
+    return ""

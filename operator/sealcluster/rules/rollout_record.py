@@ -20,7 +20,7 @@ def with_updates_recorded(view: ClusterView, state: StateRecord) -> StateRecord:
     if any(h.is_control_plane or not h.maintenance for h in unknown):
         return state
     state = _with_version(view, state)
-    return state if unknown else _with_settings(view, _without_passed_versions(view, state))
+    return state if unknown else _with_settings(view, _without_passed_versions(view, _without_ended_rollout(view, state)))
 
 
 def _with_version(view: ClusterView, state: StateRecord) -> StateRecord:
@@ -30,10 +30,19 @@ def _with_version(view: ClusterView, state: StateRecord) -> StateRecord:
     return replace(state, rootfs={**state.rootfs, **known}, version=view.version)
 
 
+def _rollout_goes_on(view: ClusterView) -> bool:
+    return any(waits_for_update(view, h) or update_begun(view, h) for h in view.desired if view.joined(h))
+
+
+def _without_ended_rollout(view: ClusterView, state: StateRecord) -> StateRecord:
+    has_ended = bool(state.network_worked_before) and not _rollout_goes_on(view)
+    return replace(state, network_worked_before="") if has_ended else state
+
+
 def _without_passed_versions(view: ClusterView, state: StateRecord) -> StateRecord:
     if not state.upgrade_path and not state.upgrade_start:
         return state
-    if any(waits_for_update(view, h) or update_begun(view, h) for h in view.desired if view.joined(h)):
+    if _rollout_goes_on(view):
         return state
     passed = version_numbers(view.version)[:2]
     ahead = {number: image for number, image in state.upgrade_path.items() if version_numbers(f"{number}.0")[:2] > passed}

@@ -30,7 +30,7 @@ from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
-from sealcluster.rules.rollout_gate import closed_window, missing_approval
+from sealcluster.rules.rollout_gate import closed_window, missing_approval, reason_to_await_network
 from sealcluster.rules.rollout_progress import begins_with_drain, earlier_update_failed, spec_changed
 
 RECONNECT_JOB = "reconnect"
@@ -82,6 +82,7 @@ class Turns:
             self._is_approved,
             self._window_is_open,
             self._control_plane_goes_first,
+            self._network_still_works,
             self._clients_are_reconnected,
             self._room_to_drain,
             self._drain_was_forecast,
@@ -126,6 +127,10 @@ class Turns:
             return waits.update(self._busy[0])
         return "" if self._control_plane[0] == host.name else waits.update(self._control_plane[0])
 
+    def _network_still_works(self, host: HostView) -> str:
+        """A host that is being replaced or is drained already goes on, because a removal or other drains wait for it."""
+        return "" if host.leaving or cordoned(self._view, host) else reason_to_await_network(self._view)
+
     def _clients_are_reconnected(self, host: HostView) -> str:
         if not self._bound or cordoned(self._view, host):
             return ""
@@ -158,7 +163,7 @@ class Turns:
             return waits.for_person(f"{failing} to be repaired", failing)
         if joining := next((h.name for h in view.desired if running_job(h, JOIN_JOB)), ""):
             return waits.for_time(f"{joining} to join", joining)
-        if not view.cluster.dns_ready:
+        if not view.cluster.dns_ready and not view.network.faults:  # with a fault, `_network_still_works` decides
             return waits.for_health("CoreDNS")
         return next((waits.for_step(f"{h.name} to take pods again", "rollout", h.name) for h in self.drained_too_early), "")
 

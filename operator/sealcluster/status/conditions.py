@@ -35,7 +35,7 @@ HEALTH = (
 )
 """Conditions that must be True for Ready, the most important first."""
 
-DETAILS = (C.AVAILABLE, *HEALTH, C.DRIFTED)
+DETAILS = (C.AVAILABLE, *HEALTH, C.NETWORK_HEALTHY, C.DRIFTED)
 """Conditions that a pass reports. The others follow from them."""
 
 _ORDER = {kind.value: number for number, kind in enumerate(C)}
@@ -179,13 +179,27 @@ def _ready(assessment: Assessment, details: Mapping[C, ConditionValue], working:
     for note in (working, blocked):
         if note:
             return ConditionValue.false(note.reason, note.message)
-    for kind in HEALTH:
+    if (kind := first_failing(details)) is not None:
         finding = details[kind]
-        if finding.status is not ConditionStatus.TRUE:
-            return ConditionValue(finding.status, finding.reason, finding.message or f"{kind.value} is {finding.status.value}")
+        return ConditionValue(finding.status, finding.reason, finding.message or f"{kind.value} is {finding.status.value}")
     if not assessment.applied:
         return ConditionValue.false(Reason.PAUSED, _paused_message(assessment))
     return ConditionValue.true(Reason.CLUSTER_READY, "everything is applied and healthy")
+
+
+def first_failing(details: Mapping[C, ConditionValue], kinds: Iterable[C] = HEALTH) -> C | None:
+    """Return the condition that best explains why the cluster is not Ready; None if none prevents that.
+
+    NetworkHealthy prevents Ready only while it is False: of a foreign pod network, little can be known. A broken network is the cause of
+    Nodes and CoreDNS pods that are not Ready, so it goes before them.
+    """
+    network = details.get(C.NETWORK_HEALTHY, ConditionValue.unknown())
+    failing = next((kind for kind in kinds if details[kind].status is not ConditionStatus.TRUE), None)
+    if failing is C.WORKERS_READY and network.reason is Reason.NETWORK_UNHEALTHY:
+        return C.NETWORK_HEALTHY
+    if failing is None and network.status is ConditionStatus.FALSE:
+        return C.NETWORK_HEALTHY
+    return failing
 
 
 def _first_message(*notes: Cause | None) -> str:

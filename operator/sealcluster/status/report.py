@@ -21,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
-from sealcluster.status.conditions import HEALTH, Assessment, Cause, summarize
+from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +70,8 @@ class Report:
     @property
     def unhealthy(self) -> bool:
         """True if everything is applied and the nodes are healthy, but another condition prevents Ready, and waiting does not help."""
-        return self.assessment.applied and self.assessment.working is None and self.view.healthy and not self.running and not self.ready
+        has_explanation = self.view.healthy or bool(self.view.network.faults)
+        return self.assessment.applied and self.assessment.working is None and has_explanation and not self.running and not self.ready
 
     def blocked_by(self, action: Action) -> str:
         """Pods and disruption budgets that would block this drain now; empty: none, or it is no drain."""
@@ -129,7 +130,8 @@ def make_report(
     applied = finished and all(_only_down(view, p) for p in problems) and not view.deleting
     details = _details(view, phases, plans, problems)
     step = _step(phases, plans, running)
-    waiting_for = _unhealthy(view, details) if settling and not found else ""
+    network_starts = view.network.built_in and bool(view.network.doubt) and view.healthy
+    waiting_for = _unhealthy(view, details) if (settling or network_starts) and not found else ""
     assessment = Assessment(
         details=details,
         applied=applied,
@@ -249,12 +251,14 @@ def _next_action(view: ClusterView, plans: Mapping[str, PhasePlan], stuck: Abstr
 
 def _unhealthy(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
     """The first thing that prevents Ready although everything is applied; empty if nothing does. A refused spec needs a person."""
+    if view.network.faults:
+        return f"the pod network: {view.network.fault}"
     if view.first_unhealthy:
         return view.first_unhealthy
-    return next(
-        (f"the condition {kind.value}" for kind in HEALTH if kind is not C.SPEC_VALID and details[kind].status is not ConditionStatus.TRUE),
-        "",
-    )
+    kind = first_failing(details, (kind for kind in HEALTH if kind is not C.SPEC_VALID))
+    if kind is C.NETWORK_HEALTHY:
+        return f"the pod network: {view.network.doubt}"
+    return "" if kind is None else f"the condition {kind.value}"
 
 
 def _succeeded(view: ClusterView, image: str) -> bool:
@@ -294,6 +298,7 @@ def _details(
     if not view.images:
         details[C.IMAGE_AVAILABLE] = ConditionValue.unknown()
     details.update(_control_plane(view))
+    details[C.NETWORK_HEALTHY] = _network(view)
     for name, phase in phases.items():
         details.update(phase.conditions(view, plans.get(name, PhasePlan())))
     if view.initialized and not view.images:  # without the images nobody knows what should be on the hosts
@@ -366,6 +371,27 @@ def _pressure(view: ClusterView, hosts: Sequence[HostView]) -> str:
     nodes = [node for host in hosts if (node := view.node(host)) and node.pressure]
     more = f" (and {len(nodes) - 10} more)" if len(nodes) > 10 else ""
     return ", ".join(f"{node.name} has {' and '.join(node.pressure)}" for node in nodes[:10]) + more
+
+
+def _network(view: ClusterView) -> ConditionValue:
+    """Return whether the pod network, Services and DNS work."""
+    verdict = view.network
+    if verdict.faults:
+        return ConditionValue.false(Reason.NETWORK_UNHEALTHY, verdict.fault)
+    if verdict.doubt and verdict.built_in:
+        return ConditionValue.false(Reason.PROVISIONING, f"it is being checked: {verdict.doubt}")
+    if verdict.doubt:
+        return ConditionValue.unknown(message=f"it is being checked: {verdict.doubt}")
+    if not verdict.works:
+        return ConditionValue.unknown(message="no host with a Ready Node can be probed")
+    if not view.cluster.dns_ready:
+        return ConditionValue.unknown(message="DNS cannot be probed while no CoreDNS pod is Ready")
+    hosts = _counted(verdict.hosts, "host")
+    if verdict.remark:
+        return ConditionValue.true(message=f"nothing is proven broken on {hosts}; {verdict.remark}")
+    if not verdict.built_in:
+        return ConditionValue.true(message=f"nothing is proven broken on {hosts}")
+    return ConditionValue.true(message=f"pod traffic, Services and DNS work on {hosts}")
 
 
 def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> ConditionValue:

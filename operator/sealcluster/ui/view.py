@@ -30,6 +30,7 @@ COMPONENTS = {
     C.REGISTRY_AVAILABLE: "Registry",
     C.ENDPOINT_REACHABLE: "Load balancers",
     C.WORKERS_READY: "Workers",
+    C.NETWORK_HEALTHY: "Pod network",
     C.GUESTS_APPLIED: "Applications",
     C.CERTIFICATES_VALID: "Certificates",
 }

@@ -17,9 +17,21 @@ from labkit.plane import NAMESPACES
 from sealab.plane import Plane
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ServingRequest
+from sealcluster.core.network_facts import NetworkObjects, UnreadyPod
 from sealcluster.core.ports import PKI, ApiServer
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.resources import CERTIFICATE_REQUESTS, DAEMON_SETS, DEPLOYMENTS, NODES, PODS, SECRETS, Resource
+from sealcluster.kube.resources import (
+    CERTIFICATE_REQUESTS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    ENDPOINT_SLICES,
+    NETWORK_POLICIES,
+    NODES,
+    PODS,
+    SECRETS,
+    SERVICES,
+    Resource,
+)
 from sealcluster.kube.secret_data import decode
 from sealcluster.kube.serving_requests import SIGNER
 from sealcluster.kube.transport import Transport
@@ -135,6 +147,41 @@ async def test_the_rollout_of_kube_proxy_is_counted(workload: KubeWorkload, clie
         counted.append(await workload.unsettled_proxies())
     await client.delete(DAEMON_SETS, "kube-proxy", "kube-system")
     assert counted == [3, 3, 1, 0]
+
+
+async def test_the_objects_of_the_pod_network_are_read(workload: KubeWorkload, client: KubeClient) -> None:
+    assert await workload.network_objects() == NetworkObjects()
+    labels = {"app": "net"}
+    volume = {"name": "cni", "hostPath": {"path": "/etc/cni/net.d/"}}
+    pod = {"hostNetwork": True, "nodeName": "w9", "volumes": [volume], "containers": [{"name": "agent", "image": "net"}]}
+    spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod}}
+    endpoints = [{"addresses": [f"100.64.{n}.2"], "nodeName": f"w{n}", "conditions": {"ready": n == 1}} for n in (1, 2)]
+    of_dns = {"name": "dns", "labels": {"kubernetes.io/service-name": "kube-dns"}}
+    created = [
+        (DAEMON_SETS, {"metadata": {"name": "net"}, "spec": spec}),
+        (SERVICES, {"metadata": {"name": "kube-dns"}, "spec": {"ports": [{"port": 53}]}}),
+        (ENDPOINT_SLICES, {"metadata": of_dns, "addressType": "IPv4", "endpoints": endpoints}),
+        (NETWORK_POLICIES, {"metadata": {"name": "deny"}, "spec": {"podSelector": {}}}),
+    ]
+    daemon_set, service, *_ = [await client.create(resource, body, "kube-system") for resource, body in created]
+    await client.patch(DAEMON_SETS, "net", {"status": {"numberUnavailable": 1}}, "kube-system", subresource="status")
+    owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "net", "uid": daemon_set["metadata"]["uid"], "controller": True}
+    await client.create(ACCOUNTS, {"metadata": {"name": "net"}}, "kube-system")
+    metadata = {"name": "net-1", "labels": labels, "ownerReferences": [owner]}
+    await client.create(PODS, {"metadata": metadata, "spec": {**pod, "serviceAccountName": "net"}}, "kube-system")
+    state = {"terminated": {"exitCode": 2}}
+    crashed = {"name": "agent", "image": "net", "imageID": "", "ready": False, "restartCount": 3, "state": state}
+    await client.patch(PODS, "net-1", {"status": {"containerStatuses": [crashed]}}, "kube-system", subresource="status")
+    found = await workload.network_objects()
+    for resource, body in created:
+        await client.delete(resource, body["metadata"]["name"], "kube-system")
+    assert found == NetworkObjects(
+        daemon_sets=frozenset({"kube-system/net"}),
+        unready_pods=(UnreadyPod("kube-system/net", "net-1", "w9", "keeps crashing (exit code 2): its log cannot be read"),),
+        dns_address=service["spec"]["clusterIP"],
+        dns_pods=(("100.64.1.2", "w1"),),
+        dns_has_policies=True,
+    )
 
 
 async def test_masters_that_are_down_or_hang_cost_one_probe_and_are_named(

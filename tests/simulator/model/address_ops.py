@@ -46,3 +46,4 @@ async def restart_host_pods(run: Execution) -> None:
     if kube is not None and node is not None and not kube.former_etcd and not node.addresses.issuperset(machine.node_ips):
         run.model.violate(f"{machine.name}: its pods restart before its Node has the new address")
     await run.spend(1.0)
+    run.model.control_planes.pod_network.restart_agent(machine)

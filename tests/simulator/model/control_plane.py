@@ -14,6 +14,7 @@ from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
 from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.network import ADDRESS_PORT, Network
+from simulator.model.pod_network import PodNetwork
 from simulator.model.pods import StaticPods
 from simulator.model.registry import DEBUG_PORT
 from simulator.model.timing import Timing
@@ -63,6 +64,10 @@ class ControlPlanes:
     by_ca: dict[str, ModelKube] = field(default_factory=dict)
     _up: dict[str, bool] | None = None
     """What `api_up` has found by machine, while `sync_nodes` asks it for every Node."""
+    pod_network: PodNetwork = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.pod_network = PodNetwork(self.network, self.timing)
 
     def of(self, machine: Machine) -> ModelKube | None:
         """The cluster whose CA certificate is on this machine."""
@@ -229,6 +234,7 @@ class ControlPlanes:
                     kube.request_serving_certificate(node.name, node.addresses)
             if machine and kube.cni and node.pod_subnet:
                 machine.connect_pods(node.pod_subnet)
+                self.pod_network.start_agent(machine, node, kube, now)
         if not kube.cni if beats else now - node.seen_at > NODE_GRACE:
             node.ready, node.healthy_since = False, None
         elif beats and node.healthy_since is None:

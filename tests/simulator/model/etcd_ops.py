@@ -30,7 +30,19 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 
 WRITES_PER_SECOND = 10
-CONTENT = ("nodes", "tokens", "guests", "cni", "configured", "version", "settings", "writes", "encrypted_at", "admins_bound")
+CONTENT = (
+    "nodes",
+    "tokens",
+    "guests",
+    "cni",
+    "network_deleted",
+    "configured",
+    "version",
+    "settings",
+    "writes",
+    "encrypted_at",
+    "admins_bound",
+)
 """Attributes of a cluster that are in its etcd."""
 
 

@@ -12,6 +12,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.look import Look
+from sealcluster.core.network_facts import Outcome
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
 from sealcluster.engine.executor import FENCE
@@ -26,6 +27,7 @@ from simulator.model.interpreter import carry_out
 from simulator.model.jobs import JobRun
 from simulator.model.machine import Machine
 from simulator.model.model import Model
+from simulator.model.pod_network import PROBE_TIMEOUT
 
 CONNECT_TIMEOUT = 10.0
 KEEPALIVE = 15.0
@@ -134,7 +136,10 @@ class ModelHost:
         machine = await self._connect("facts")
         async with self._require_connection(machine, "gathering facts"):
             await asyncio.sleep(observe.probing(self.model, machine, query))
-            return observe.host_facts(self.model, machine, query, self.clock.now())
+            facts = observe.host_facts(self.model, machine, query, self.clock.now())
+            if Outcome.SILENT in (facts.network_probe or {}).values():
+                await asyncio.sleep(PROBE_TIMEOUT)
+            return facts
 
     async def look(self) -> Look:
         """Describe a host of a foreign cluster."""

@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.builtin import Origin, is_built_in
+from sealcluster.core.builtin import RECIPE, Origin, is_built_in
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
@@ -23,11 +23,13 @@ ROOTFS = "registry.example/kubernetes:v1.34.4"
 NEWER = "registry.example/kubernetes:v1.35.2"
 FAR = "registry.example/kubernetes:v1.36.1"
 CNI = "registry.example/cni:v1"
+FLANNEL = "registry.example/flannel:v0.28.11"
+"""The built-in pod network, as `image build` pushes it. Ready waits until that is seen to work."""
 HELLO = "registry.example/hello:v1"
 
 
 class ModelImages:
-    """A registry with five images. Faults: `failing` (number of next pulls that fail), `denied` (references that need credentials)."""
+    """A registry with six images. Faults: `failing` (number of next pulls that fail), `denied` (references that need credentials)."""
 
     def __init__(self, timing: Timing) -> None:
         self._timing = timing
@@ -53,6 +55,7 @@ class ModelImages:
             self.add(rootfs(NEWER, arch, version="v1.35.2"))
             self.add(rootfs(FAR, arch, version="v1.36.1"))
             self.add(application(CNI, "cni", arch, labels={"sealcluster.io/network": "true"}))
+            self.add(application(FLANNEL, "cni", arch, labels={"sealcluster.io/network": "true", RECIPE: "2"}))
             self.add(application(HELLO, "hello", arch))
 
     def add(self, built: Built) -> None:

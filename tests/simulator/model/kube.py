@@ -24,6 +24,8 @@ class ModelNode:
     control_plane: bool
     pod_subnet: str = ""
     arch: str = "amd64"
+    tunnel_address: str = ""
+    """Where the other hosts send the traffic for its pods. Its agent of the pod network writes it when it starts."""
     boot_id: str = ""
     addresses: frozenset[str] = frozenset()
     """Its name and its address."""
@@ -75,6 +77,8 @@ class ModelKube:
     drained_without_proxy: set[str] = field(default_factory=set)
     """Nodes whose pods were evicted during such a rollout."""
     cni: bool = False
+    network_deleted: bool = False
+    """True if somebody has deleted the pod network's DaemonSet. Nodes stay Ready, because its files stay on the hosts."""
     guests: set[str] = field(default_factory=set)
     """Names of the applied applications."""
     blocked_evictions: dict[str, str] = field(default_factory=dict)
@@ -94,6 +98,7 @@ class ModelKube:
     former_etcd: list[EtcdCluster] = field(default_factory=list)
     """Clusters that restores and rebuilds have replaced. Machines that still have their data go on with them."""
     _uids: int = 0
+    _names_by_subnet: dict[str, str] = field(default_factory=dict)
 
     def add_node(self, name: str, machine: str, *, control_plane: bool, taints: tuple[Taint, ...], arch: str) -> ModelNode:
         """Register a Node. A kubelet with the name of an existing Node takes it over."""
@@ -106,6 +111,14 @@ class ModelKube:
         node.machine = machine
         node.control_plane = node.control_plane or control_plane
         return node
+
+    def node_with_subnet(self, subnet: str) -> ModelNode | None:
+        """Return the Node whose pods have addresses from this network. Thousands of hosts ask, so it remembers the names."""
+        node = self.nodes.get(self._names_by_subnet.get(subnet, ""))
+        if node is not None and node.pod_subnet == subnet:
+            return node
+        self._names_by_subnet = {node.pod_subnet: name for name, node in self.nodes.items()}
+        return self.nodes.get(self._names_by_subnet.get(subnet, ""))
 
     def request_serving_certificate(self, node: str, names: frozenset[str]) -> None:
         """A kubelet asks for its serving certificate."""

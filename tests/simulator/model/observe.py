@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
+from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
 from simulator.model.control_plane import etcd_version
@@ -95,6 +96,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         manifests=machine.files.names(MANIFESTS),
         static_pods=machine.static_pods(),
         pod_images=_pod_images(machine),
+        network_probe=_network_probe(model, machine, query.network),
         kubelet_server=machine.files.text(KUBELET_CONF).removeprefix("server: ").strip(),
         kubelet_certificate=machine.files.text(KUBELET_CERTIFICATE),
         previous_versions=frozenset(machine.previous_manifests),
@@ -102,6 +104,17 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         etcd=_etcd(model, machine, now) if query.etcd else None,
         snapshots=machine.snapshots,
     )
+
+
+def _network_probe(model: Model, machine: Machine, query: NetworkQuery | None) -> NetworkProbe | None:
+    if query is None:
+        return None
+    planes, now = model.control_planes, model.now()
+    kube = planes.of(machine)
+    servers = (model.machines.get(member.machine) for member in kube.etcd.members.values()) if kube is not None else ()
+    reached = (server for server in servers if server is not None and model.network.reaches(machine, server))
+    api_answers = kube is not None and any(planes.api_up(server, kube, now) for server in reached)
+    return planes.pod_network.probe(machine, kube, query, now, api_answers=api_answers)
 
 
 def _pod_images(machine: Machine) -> dict[str, str]:

@@ -154,7 +154,8 @@ async def _apply(run: Execution, words: list[str], env: Mapping[str, str]) -> No
     if not run.model.control_planes.api_at(run.machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, f"kubectl: dial tcp {kube.domain}:{kube.port}: connection refused")
     kube.guests.add(words[0])
-    kube.cni = kube.cni or words[0] == "cni"
+    if words[0] == "cni":
+        kube.cni, kube.network_deleted = True, False
 
 
 async def _fail(run: Execution, words: list[str], env: Mapping[str, str]) -> None:

@@ -12,6 +12,7 @@ RANGES: dict[str, tuple[float, float]] = {
     "boot": (15.0, 90.0),
     "static-pods": (4.0, 15.0),
     "kube-proxy": (1.0, 4.0),
+    "pod-network": (2.0, 12.0),
     "node-ready": (1.0, 8.0),
     "registration": (0.0, 10.0),
     "api-call": (0.01, 0.1),

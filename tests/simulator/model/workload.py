@@ -9,6 +9,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, NodeFacts, ServingRequest
+from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from simulator.model.etcd import NO_SPACE
@@ -78,6 +79,11 @@ class ModelWorkload:
         if kube.etcd.alarms:
             raise TransientError(f"{what}: 500 {NO_SPACE}", reason=Reason.ENDPOINT_UNREACHABLE)
         return kube
+
+    async def network_objects(self) -> NetworkObjects:
+        """The objects of the pod network, Services and DNS."""
+        kube = await self._kube("reading the pod network")
+        return self._model.control_planes.pod_network.objects(kube, self._model.now())
 
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""

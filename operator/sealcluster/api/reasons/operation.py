@@ -171,6 +171,12 @@ OPERATION: Mapping[Reason, Entry] = {
         "A Node is short of disk space, memory or process IDs. Its kubelet evicts pods and refuses new ones.",
         "Free what the message names on that host. The kubelet reports the pressure for five more minutes.",
     ),
+    Reason.NETWORK_UNHEALTHY: for_cluster(
+        C.NETWORK_HEALTHY,
+        DEGRADED,
+        "Pods do not reach each other, a Service or cluster DNS does not answer, or a pod of kube-proxy or of the pod network fails.",
+        "Remove the cause that the message names. Ready then returns by itself. If objects of the pod network were deleted, retry.",
+    ),
     Reason.SETTINGS_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,

@@ -11,6 +11,7 @@ from typing import Protocol
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.look import Look
+from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.ports.images import Progress
@@ -86,6 +87,8 @@ class FactsQuery:
     balancers: tuple[tuple[str, int, str], ...] = ()
     """(address, port, static pod manifest) of load balancers on the host. Like `probe`, but only where the manifest exists: a virtual address that
     nobody serves would take the full 2 s."""
+    network: NetworkQuery | None = None
+    """Probe the pod network, a Service and cluster DNS. This takes up to 4 s if they do not answer."""
     ports: tuple[int, ...] = ()
     """Ports for `HostFacts.holders`."""
     ssh_address: bool = False

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports.pki import PKI
 
 
@@ -25,6 +26,10 @@ class Workload(Protocol):
 
     async def facts(self) -> ClusterFacts:
         """Observe the cluster. Does not raise if the API is down; `reachable` is False then."""
+        ...
+
+    async def network_objects(self) -> NetworkObjects:
+        """Read the objects that the pod network, Services and DNS consist of."""
         ...
 
     async def kubeadm_version(self) -> str:

@@ -9,14 +9,16 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.authorities import in_use
 from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import Job, RefreshConfiguration
+from sealcluster.core.journal_steps import HOST_PODS_JOB
+from sealcluster.core.ops import Job, RefreshConfiguration, RestartHostPods
 from sealcluster.core.state import Pending, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
-from sealcluster.rules.after_restore import Refresh, former_nodes
+from sealcluster.rules.after_restore import Refresh, former_nodes, host_pods_digest
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.kubernetes_versions import kubeadm_parts
 
@@ -67,6 +69,17 @@ async def delete_former_nodes(context: Context, view: ClusterView) -> None:
     for node in former_nodes(view):
         await context.executor.workload.delete_node(node.name, node.uid)
     await _done(context, view, {Pending.NODES})
+
+
+async def restart_host_pods(context: Context, view: ClusterView, host: HostView) -> None:
+    """Restart the pods in the host's network. They write its present address into the API when they start."""
+    job = Job(HOST_PODS_JOB, host_pods_digest(view, host), RestartHostPods(), timeout=600)
+    await context.executor.run(host.name, job, reason=Reason.RESTORE_FAILED)
+
+
+async def record_present_addresses(context: Context, view: ClusterView) -> None:
+    """Record that no former address is left in the API."""
+    await _done(context, view, {Pending.ADDRESSES})
 
 
 async def encrypt_secrets(context: Context, view: ClusterView) -> None:

@@ -1,6 +1,6 @@
 # Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
-# Uses: base etcd shutdown firewall_state
-# Inputs: R N UNITS FILES DIRECTORIES PROBE PORTS TOOLS MODULES WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
+# Uses: base etcd shutdown firewall_state network_probe
+# Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 section date
 date +%s.%N
 
@@ -177,6 +177,11 @@ if [ -n "$PROBE" ]; then
 			--template '{{with .status}}{{.metadata.name}} {{.metadata.attempt}} {{.exitCode}} {{.message}}{{end}}' "$container"
 		said=$(timeout 3 crictl logs --tail 3 "$container" 2>&1) && printf '\n%s\n' "$said" | cut -c 1-1000
 	done 2>/dev/null
+fi
+
+if [ -n "$NETWORK" ]; then
+	section network
+	printf '%s\n' "$NETWORK" | probe_network
 fi
 
 if [ -n "$PORTS" ]; then

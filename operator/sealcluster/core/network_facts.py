@@ -1,0 +1,73 @@
+"""Observations of the pod network: what the cluster's API says of it, and what hosts find when they probe it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+
+KUBE_PROXY = "kube-system/kube-proxy"
+FLANNEL = "kube-flannel/kube-flannel-ds"
+"""Names of DaemonSets, with their namespaces."""
+
+
+@dataclass(frozen=True, slots=True)
+class UnreadyPod:
+    """A pod of kube-proxy or of the pod network that is not ready."""
+
+    daemon_set: str
+    """``namespace/name``."""
+    name: str
+    node: str
+    error: str = ""
+    """Why it crashes or cannot start, with its last line. Empty if it is only starting or ending."""
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkObjects:
+    """The objects in the cluster's API that the pod network, Services and DNS consist of."""
+
+    daemon_sets: frozenset[str] = frozenset()
+    """``namespace/name`` of kube-proxy's DaemonSet, and of those that install a CNI configuration."""
+    unready_pods: tuple[UnreadyPod, ...] = ()
+    backend: str = ""
+    """The backend of the built-in Flannel, such as ``vxlan``."""
+    dns_address: str = ""
+    """IPv4 address of the Service of cluster DNS; empty if there is none."""
+    dns_pods: tuple[tuple[str, str], ...] = ()
+    """IPv4 address and Node of each ready pod behind that Service."""
+    dns_has_policies: bool = False
+    """True if NetworkPolicies exist beside these pods. They may drop what a host sends."""
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkQuery:
+    """The addresses that one host probes."""
+
+    pods: tuple[str, ...] = ()
+    """Addresses in the pod network on other hosts."""
+    service: str = ""
+    """Address of the Service `kubernetes`; empty: it is not probed."""
+    dns: str = ""
+    """Address of cluster DNS; empty: it is not probed."""
+    dns_name: str = ""
+    """A name that cluster DNS must know."""
+
+
+class Outcome(StrEnum):
+    """What became of the probe of one address."""
+
+    ANSWERED = "answered"
+    SILENT = "silent"
+    UNROUTED = "unrouted"
+    """Only the default route leads there, so nothing was sent."""
+    ONLY_SMALL = "only-small"
+    """Small packets are answered, and those of the interface's full size are not."""
+    WRONG = "wrong"
+    """DNS has answered without an address."""
+    UNDECIDED = "undecided"
+    """It has failed, but not often enough to count. No host reports this."""
+
+
+NetworkProbe = Mapping[str, Outcome]
+"""The outcomes of one `NetworkQuery`, by address."""

@@ -1,0 +1,245 @@
+"""Judges from probes and pods whether the pod network, Services and DNS work, and names the likely cause if not. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from enum import Enum, auto
+
+from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, Outcome, UnreadyPod
+
+NAMED_HOSTS = 5
+"""Number of hosts that a message names. It counts the others."""
+TUNNEL_PORTS = {"vxlan": "8472/udp", "wireguard": "51820/udp"}
+"""The port between hosts, by Flannel's backend."""
+
+
+class Target(Enum):
+    """What a probe was sent to."""
+
+    PEER = auto()
+    """The address that another host itself has in the pod network."""
+    DNS_POD = auto()
+    SERVICE = auto()
+    DNS = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The latest outcome of the probes from one host to one address."""
+
+    source: str
+    target: Target
+    address: str
+    outcome: Outcome
+    destination: str = ""
+    """The host that has the address; empty for a Service."""
+    lasting: bool = False
+    """True if it has failed often and long enough to be more than a lost probe."""
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkEvidence:
+    """All that is known of the hosts whose network should work now."""
+
+    objects: NetworkObjects
+    built_in: bool
+    """True once the built-in pod network was applied. Nothing in it drops a probe, so silence proves a fault."""
+    hosts: Sequence[str] = ()
+    unprobed: Sequence[str] = ()
+    """Hosts without a complete probe since they last changed."""
+    findings: Sequence[Finding] = ()
+    unready_pods: Sequence[tuple[UnreadyPod, bool]] = ()
+    """Each with whether that is lasting."""
+    missing_is_lasting: bool = False
+    """True if the DaemonSet of the built-in pod network was missing several times in a row."""
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkVerdict:
+    """Whether the pod network, Services and DNS work."""
+
+    faults: tuple[str, ...] = ()
+    """What is proven broken, causes before their symptoms."""
+    doubt: str = ""
+    """What has not been seen to work since the cluster last changed, and may only be starting."""
+    remark: str = ""
+    """Silence that proves nothing, because a policy may drop the probes."""
+    hosts: int = 0
+    """Number of hosts that were judged."""
+    built_in: bool = False
+    lacks_objects: bool = False
+    """True if the pod network's DaemonSet is gone or its pods fail, so that applying it again may help."""
+
+    @property
+    def fault(self) -> str:
+        """Return the first faults as one text; empty if there are none."""
+        return "; ".join(self.faults[:3])
+
+    @property
+    def works(self) -> bool:
+        """Return True if hosts were judged, and nothing is broken or in doubt."""
+        return self.hosts > 0 and not self.faults and not self.doubt
+
+
+def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
+    """Return the verdict on the evidence.
+
+    `established`: the network has worked since the cluster last changed. A failure then counts only once it is lasting.
+    """
+    faults = tuple(_faults(_lasting(evidence), may_be_missing=evidence.missing_is_lasting))
+    doubt = ""
+    if not faults and not established:
+        doubt = next(_faults(evidence, may_be_missing=True), "")
+    if not faults and not doubt and not established and evidence.unprobed:
+        doubt = f"{_names(evidence.unprobed)} {_verb(evidence.unprobed, 'has', 'have')} not been probed yet"
+    return NetworkVerdict(
+        faults=faults,
+        doubt=doubt,
+        remark=_remark(evidence),
+        hosts=len(evidence.hosts),
+        built_in=evidence.built_in,
+        lacks_objects=_lacks_objects(evidence),
+    )
+
+
+def _lasting(evidence: NetworkEvidence) -> NetworkEvidence:
+    """Return the evidence without the failures that may only be lost probes. Their silence says nothing in either direction."""
+    findings = [f if f.lasting or f.outcome is Outcome.ANSWERED else replace(f, outcome=Outcome.UNDECIDED) for f in evidence.findings]
+    pods = [(pod, lasting) for pod, lasting in evidence.unready_pods if lasting]
+    return replace(evidence, findings=findings, unready_pods=pods)
+
+
+def _faults(evidence: NetworkEvidence, *, may_be_missing: bool) -> Iterator[str]:
+    """Yield what is broken. A host is named for one cause only, because the later ones follow from it."""
+    if is_missing(evidence.objects, built_in=evidence.built_in) and may_be_missing:
+        yield f"the pod network's DaemonSet {FLANNEL} is gone: `sealcluster retry` applies it again"
+        return
+    pods = [pod for pod, _ in evidence.unready_pods]
+    yield from _pod_faults(pods)
+    explained = {pod.node for pod in pods}
+    proofs = [finding for finding in evidence.findings if _proves_fault(evidence, finding)]
+    for check in (_cut_off_hosts, _broken_paths, _lost_large_packets, _silent_services, _failing_dns):
+        failed = [finding for finding in proofs if explained.isdisjoint((finding.source, finding.destination))]
+        if check is _failing_dns and any(node in explained for _, node in evidence.objects.dns_pods):
+            return
+        hosts, text = check(evidence, failed)
+        if hosts:
+            explained.update(hosts)
+            yield text
+
+
+def is_missing(objects: NetworkObjects, *, built_in: bool) -> bool:
+    """Return True if the built-in pod network was applied and its DaemonSet does not exist."""
+    return built_in and FLANNEL not in objects.daemon_sets
+
+
+def _lacks_objects(evidence: NetworkEvidence) -> bool:
+    if not evidence.built_in:
+        return not evidence.objects.daemon_sets - {KUBE_PROXY}
+    failing = any(pod.daemon_set == FLANNEL for pod, _ in evidence.unready_pods)
+    return failing or is_missing(evidence.objects, built_in=True)
+
+
+def _proves_fault(evidence: NetworkEvidence, finding: Finding) -> bool:
+    """Return True if no policy can explain this outcome."""
+    if finding.outcome in (Outcome.ANSWERED, Outcome.UNDECIDED):
+        return False
+    if finding.outcome in (Outcome.ONLY_SMALL, Outcome.WRONG):
+        return True
+    if finding.target is Target.SERVICE:  # policies select pods, and neither end of this probe is one
+        return evidence.built_in or KUBE_PROXY in evidence.objects.daemon_sets
+    if finding.target is Target.PEER:
+        return evidence.built_in
+    return evidence.built_in and not evidence.objects.dns_has_policies
+
+
+def _pod_faults(pods: Sequence[UnreadyPod]) -> Iterator[str]:
+    for daemon_set in sorted({pod.daemon_set for pod in pods}, key=lambda name: (name != KUBE_PROXY, name)):
+        own = sorted((pod for pod in pods if pod.daemon_set == daemon_set), key=lambda pod: (not pod.error, pod.node))
+        first, others = own[0], [pod.node for pod in own[1:]]
+        namespace = daemon_set.partition("/")[0]
+        text = f"the pod {namespace}/{first.name} on {first.node} {first.error or 'is not ready'}"
+        yield f"{text} (it is not ready on {_names(others)} either)" if others else text
+
+
+Blame = tuple[Sequence[str], str]
+"""The hosts that one kind of fault concerns, and its text."""
+
+
+def _cut_off_hosts(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    """Find hosts that neither reach another host nor are reached. One answer proves the tunnel of both ends."""
+    connected = {host for f in evidence.findings if f.destination and not _is_lost(f) for host in (f.source, f.destination)}
+    hosts = _sources(failed, lambda f: _is_lost(f) and f.source not in connected)
+    unrouted = all(f.outcome is Outcome.UNROUTED for f in failed if _is_lost(f) and f.source not in connected)
+    cause = "routes to them are missing: does Flannel run there?" if unrouted else _tunnel_question(evidence)
+    return hosts, f"{_names(hosts)} {_verb(hosts, 'reaches', 'reach')} no pod on other hosts: {cause}"
+
+
+def _broken_paths(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    """Find pairs of hosts without a path. A peer that answers nobody may only have a firewall in front of its own ports."""
+    answering = {f.address for f in evidence.findings if _has_arrived(f)}
+    broken = [f for f in failed if _is_lost(f) and (f.address in answering or f.outcome is Outcome.UNROUTED)]
+    hosts = _sources(broken)
+    others = sorted({f.destination for f in broken})
+    return hosts, f"{_names(hosts)} {_verb(hosts, 'reaches', 'reach')} no pod on {_names(others)}: {_tunnel_question(evidence)}"
+
+
+def _lost_large_packets(_evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    lossy = [f for f in failed if f.outcome is Outcome.ONLY_SMALL]
+    paths = [f"from {f.source} to {f.destination}" for f in lossy]
+    question = "is the MTU between them lower than that of their interfaces?"
+    return _sources(lossy), f"pod traffic loses packets of full size {_names(sorted(set(paths)))}: {question}"
+
+
+def _silent_services(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    silent = [f for f in failed if f.target is Target.SERVICE]
+    hosts = _sources(silent)
+    has_proxy = KUBE_PROXY in evidence.objects.daemon_sets
+    cause = "see the log of kube-proxy there" if has_proxy else "the cluster has no kube-proxy"
+    address = next((f.address for f in silent), "")
+    return hosts, f"the Service address {address} does not answer on {_names(hosts)}: {cause}"
+
+
+def _failing_dns(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    failing = [f for f in failed if f.target is Target.DNS]
+    hosts = _sources(failing)
+    if any(f.outcome is Outcome.WRONG for f in failing):
+        return hosts, f"cluster DNS does not know the Service kubernetes on {_names(hosts)}: see the ConfigMap and the log of CoreDNS"
+    where = sorted({node for _, node in evidence.objects.dns_pods})
+    cause = f"do packets reach its pods on {_names(where)}?" if where else "its Service has no endpoints"
+    return hosts, f"cluster DNS does not answer on {_names(hosts)}: {cause}"
+
+
+def _remark(evidence: NetworkEvidence) -> str:
+    def unexplained(finding: Finding) -> bool:
+        return finding.target is Target.DNS and finding.lasting and not _proves_fault(evidence, finding)
+
+    hosts = _sources(evidence.findings, unexplained)
+    return f"cluster DNS does not answer the probes of {_names(hosts)}, which a policy may drop" if hosts else ""
+
+
+def _has_arrived(finding: Finding) -> bool:
+    return bool(finding.destination) and finding.outcome in (Outcome.ANSWERED, Outcome.ONLY_SMALL)
+
+
+def _is_lost(finding: Finding) -> bool:
+    return bool(finding.destination) and finding.outcome in (Outcome.SILENT, Outcome.UNROUTED)
+
+
+def _tunnel_question(evidence: NetworkEvidence) -> str:
+    port = TUNNEL_PORTS.get(evidence.objects.backend)
+    return f"is {port} open?" if port else "does the network between the hosts let pod addresses pass?"
+
+
+def _sources(findings: Iterable[Finding], holds: Callable[[Finding], bool] = lambda _finding: True) -> list[str]:
+    return sorted({finding.source for finding in findings if holds(finding)})
+
+
+def _names(names: Sequence[str]) -> str:
+    text = ", ".join(names[:NAMED_HOSTS])
+    return f"{text} and {len(names) - NAMED_HOSTS} more" if len(names) > NAMED_HOSTS else text
+
+
+def _verb(names: Sequence[str], singular: str, plural: str) -> str:
+    return singular if len(names) == 1 else plural

@@ -1,0 +1,41 @@
+"""Writes the input of `network_probe.sh`, and parses its output."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterable
+
+from sealcluster.core.network_facts import NetworkProbe, NetworkQuery, Outcome
+
+_OUTCOMES = {outcome.value: outcome for outcome in Outcome if outcome is not Outcome.UNDECIDED}
+
+
+def probe_lines(query: NetworkQuery | None) -> list[str]:
+    """Return one line for each address to probe."""
+    if query is None:
+        return []
+    lines = [f"pod {address}" for address in query.pods]
+    if query.service:
+        lines.append(f"service {query.service}")
+    if query.dns:
+        escaped = "".join(f"\\x{byte:02x}" for byte in _dns_question(query.dns_name))
+        lines.append(f"dns {query.dns} {escaped}")
+    return lines
+
+
+def _dns_question(name: str) -> bytes:
+    """Return a DNS message that asks for the IPv4 address of this name (RFC 1035, 4.1)."""
+    identifier, recursion_desired, questions = 0x5EA1, 0x0100, 1
+    header = struct.pack("!6H", identifier, recursion_desired, questions, 0, 0, 0)
+    labels = b"".join(bytes([len(label)]) + label for label in name.encode().split(b".") if label)
+    type_a, class_internet = 1, 1
+    return header + labels + b"\0" + struct.pack("!2H", type_a, class_internet)
+
+
+def parse_probe(query: NetworkQuery | None, lines: Iterable[str]) -> NetworkProbe | None:
+    """Return the outcomes of the addresses that were asked for; None if there was no probe."""
+    if query is None:
+        return None
+    asked = {*query.pods, query.service, query.dns}
+    pairs = (line.partition(" ") for line in lines)
+    return {address: _OUTCOMES[word] for address, _, word in pairs if address in asked and word in _OUTCOMES}

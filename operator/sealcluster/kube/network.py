@@ -1,0 +1,125 @@
+"""Reads the objects that the pod network, Services and DNS consist of."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+from urllib.parse import urlencode
+
+from sealcluster.api.scalars import is_ipv4
+from sealcluster.core.errors import SealError
+from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, NETWORK_POLICIES, PODS, SERVICES
+
+log = logging.getLogger(__name__)
+
+SYSTEM = "kube-system"
+CNI_DIRECTORY = "/etc/cni/net.d"
+BACKEND_ANNOTATION = "sealcluster.io/backend"
+STARTING = frozenset({"ContainerCreating", "PodInitializing"})
+"""Reasons for which a container waits that are no errors."""
+STOPPED = 143
+"""Exit code of a container that the kubelet has asked to end."""
+MAX_TEXT = 300
+"""Characters of a name or line that may reach the status. Tenants control them."""
+
+Object = Mapping[str, Any]
+
+
+async def network_objects(client: KubeClient) -> NetworkObjects:
+    """Read the network's objects. Pods are listed only for a DaemonSet that has unavailable ones."""
+    daemon_sets = {_full_name(found): found async for found in client.pages(DAEMON_SETS) if _belongs_to_network(found)}
+    unready: list[UnreadyPod] = []
+    for daemon_set in daemon_sets.values():
+        if (daemon_set.get("status") or {}).get("numberUnavailable"):
+            unready += await _unready_pods(client, daemon_set)
+    template = daemon_sets[FLANNEL]["spec"]["template"] if FLANNEL in daemon_sets else {}
+    service = await client.find(SERVICES, "kube-dns", SYSTEM) or {}
+    address = str((service.get("spec") or {}).get("clusterIP") or "")
+    slices = [found async for found in client.pages(ENDPOINT_SLICES, SYSTEM, labels="kubernetes.io/service-name=kube-dns")]
+    policies = [found["metadata"]["name"] async for found in client.pages(NETWORK_POLICIES, SYSTEM)]
+    return NetworkObjects(
+        daemon_sets=frozenset(daemon_sets),
+        unready_pods=tuple(unready),
+        backend=_text(((template.get("metadata") or {}).get("annotations") or {}).get(BACKEND_ANNOTATION, "")),
+        dns_address=address if is_ipv4(address) else "",
+        dns_pods=tuple(sorted(pod for found in slices for pod in _ready_endpoints(found))),
+        dns_has_policies=bool(policies),
+    )
+
+
+def _full_name(found: Object) -> str:
+    return _text(f"{found['metadata']['namespace']}/{found['metadata']['name']}")
+
+
+def _belongs_to_network(daemon_set: Object) -> bool:
+    """Return True for kube-proxy, and for a DaemonSet in the host's network that writes the CNI configuration."""
+    pod = daemon_set["spec"]["template"]["spec"]
+    paths = {str((volume.get("hostPath") or {}).get("path", "")).rstrip("/") for volume in pod.get("volumes") or ()}
+    return _full_name(daemon_set) == KUBE_PROXY or (bool(pod.get("hostNetwork")) and CNI_DIRECTORY in paths)
+
+
+def _ready_endpoints(endpoint_slice: Object) -> list[tuple[str, str]]:
+    ready = (e for e in endpoint_slice.get("endpoints") or () if (e.get("conditions") or {}).get("ready") is not False)
+    return [(address, _text(e.get("nodeName") or "")) for e in ready for address in e["addresses"][:1] if is_ipv4(address)]
+
+
+async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyPod]:
+    """List the DaemonSet's pods that are not ready. Only the first that crashes is asked for its log."""
+    labels = ",".join(f"{key}={value}" for key, value in (daemon_set["spec"]["selector"].get("matchLabels") or {}).items())
+    found, crashed = [], []
+    async for pod in client.pages(PODS, daemon_set["metadata"]["namespace"], labels=labels):
+        owned = any(owner.get("uid") == daemon_set["metadata"]["uid"] for owner in pod["metadata"].get("ownerReferences") or ())
+        if not owned or _is_ready(pod):
+            continue
+        error, container = pod_error(pod)
+        found.append(UnreadyPod(_full_name(daemon_set), _text(pod["metadata"]["name"]), _text(pod["spec"].get("nodeName") or ""), error))
+        if container:
+            crashed.append((found[-1].node, len(found) - 1, pod["metadata"]["name"], container))
+    if crashed:
+        _, index, name, container = min(crashed)
+        line = await _last_line(client, daemon_set["metadata"]["namespace"], name, container)
+        found[index] = replace(found[index], error=f"{found[index].error}: {line}")
+    return found
+
+
+def _is_ready(pod: Object) -> bool:
+    conditions = (pod.get("status") or {}).get("conditions") or ()
+    return any(condition.get("type") == "Ready" and condition.get("status") == "True" for condition in conditions)
+
+
+def pod_error(pod: Object) -> tuple[str, str]:
+    """Return why the pod crashes or cannot start, and the name of the container if that has crashed. Both are empty while it starts or ends."""
+    status = pod.get("status") or {}
+    if pod["metadata"].get("deletionTimestamp"):
+        return "", ""
+    for container in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
+        if container.get("ready"):
+            continue
+        state = container.get("state") or {}
+        waiting = state.get("waiting") or {}
+        reason = waiting.get("reason", "")
+        if reason and reason != "CrashLoopBackOff" and reason not in STARTING:
+            return _text(f"cannot start ({reason}): {waiting.get('message', '')}"), ""
+        ended = state.get("terminated") or (container.get("lastState") or {}).get("terminated") or {}
+        code = int(ended.get("exitCode") or 0)
+        if code not in (0, STOPPED) and reason not in STARTING and ended.get("reason") != "Unknown":  # Unknown: the host has booted
+            return f"keeps crashing (exit code {code})", str(container["name"])
+    return "", ""
+
+
+async def _last_line(client: KubeClient, namespace: str, pod: str, container: str) -> str:
+    query = urlencode({"container": container, "tailLines": 1, "limitBytes": 4096})
+    try:
+        output = await client.raw(f"{PODS.path(namespace, pod, 'log')}?{query}", attempts=1)
+    except SealError as error:
+        log.info("reading the log of %s/%s: %s", namespace, pod, error)
+        return "its log cannot be read"
+    return _text(output.decode(errors="replace")) or "it printed nothing"
+
+
+def _text(value: object) -> str:
+    return "".join(c if c.isprintable() else "?" for c in str(value).strip()[:MAX_TEXT])

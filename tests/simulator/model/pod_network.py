@@ -1,0 +1,148 @@
+"""The pod network, Services and DNS. It works like Flannel: each host's agent writes its address into the Node when it starts,
+and the other hosts send the pods' traffic there."""
+
+from __future__ import annotations
+
+import ipaddress
+from dataclasses import dataclass, field
+from functools import lru_cache
+
+from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, NetworkProbe, NetworkQuery, Outcome, UnreadyPod
+from simulator.model.kube import ModelKube, ModelNode
+from simulator.model.machine import Machine
+from simulator.model.network import Network
+from simulator.model.timing import Timing
+
+DNS_ADDRESS = "10.96.0.10"
+PROBE_TIMEOUT = 3.6
+"""Seconds that a probe takes if anything is silent."""
+
+
+@dataclass(frozen=True)
+class Agent:
+    """The pod of the network on one machine."""
+
+    life: tuple[int, int, str]
+    """The machine's boot and era, and the UID of its Node. Each new one starts another pod."""
+    routes_at: float
+    """When it has set up the tunnel and its routes. They stay when it crashes or is deleted, until the next boot."""
+
+
+@lru_cache(4096)
+def _address(subnet: str, number: int) -> str:
+    return str(ipaddress.ip_network(subnet)[number])
+
+
+@dataclass
+class PodNetwork:
+    """The agents of all machines, and the faults of their network. Machines are given by name."""
+
+    network: Network
+    timing: Timing
+    agents: dict[str, Agent] = field(default_factory=dict)
+    closed_tunnels: set[str] = field(default_factory=set)
+    """Machines that drop the tunnel's port."""
+    small_packets_only: set[str] = field(default_factory=set)
+    """Machines behind a path with too low an MTU."""
+    closed_to_pods: set[str] = field(default_factory=set)
+    """Machines whose firewall keeps pods from the machine's own ports. Pods reach each other all the same."""
+    crashing_agents: dict[str, str] = field(default_factory=dict)
+    """The last line of each agent that crashes."""
+    broken_proxies: set[str] = field(default_factory=set)
+    """Machines whose kube-proxy runs but has written no rules."""
+    dns_policy: bool = False
+    """True if a NetworkPolicy keeps everything but pods from cluster DNS."""
+    lost_probes: int = 0
+    """Number of the next probes that are lost as a whole."""
+
+    def start_agent(self, machine: Machine, node: ModelNode, kube: ModelKube, now: float) -> None:
+        """Start the agent of a machine whose kubelet reaches the API, unless it runs or cannot."""
+        life, agent = (machine.boots, machine.era, node.uid), self.agents.get(machine.name)
+        if (agent is not None and agent.life == life) or kube.network_deleted or machine.name in self.crashing_agents:
+            return
+        self.agents[machine.name] = Agent(life, now + self.timing.sample("pod-network", machine.name))
+        node.tunnel_address = "".join(machine.node_ips[:1]) or machine.address
+
+    def restart_agent(self, machine: Machine) -> None:
+        """End the agent. The kubelet starts the next one."""
+        self.agents.pop(machine.name, None)
+
+    def _has_routes(self, node: ModelNode, now: float) -> bool:
+        machine, agent = self.network.named.get(node.machine), self.agents.get(node.machine)
+        if machine is None or agent is None or not machine.powered:
+            return False
+        return agent.life[:2] == (machine.boots, machine.era) and agent.routes_at <= now
+
+    def is_set_up(self, node: ModelNode, now: float) -> bool:
+        """Return True if the Node's agent has started, and the other hosts know an address that its machine has."""
+        return self._has_routes(node, now) and self.network.at(node.tunnel_address) is self.network.named[node.machine]
+
+    def connects(self, source: ModelNode, target: ModelNode, now: float) -> bool:
+        """Return True if small packets go from pods of one Node to those of another, and back."""
+        if source is target:
+            return self._has_routes(source, now)
+        if not (self.is_set_up(source, now) and self.is_set_up(target, now)) or {source.machine, target.machine} & self.closed_tunnels:
+            return False
+        one, other = self.network.named[source.machine], self.network.named[target.machine]
+        return self.network.reaches(one, other) and one.admits(target.tunnel_address) and other.admits(source.tunnel_address)
+
+    def works_between(self, source: ModelNode, target: ModelNode, now: float) -> bool:
+        """Return True if packets of all sizes go both ways."""
+        return self.connects(source, target, now) and self.small_packets_only.isdisjoint((source.machine, target.machine))
+
+    def dns_nodes(self, kube: ModelKube) -> list[ModelNode]:
+        """Return the Nodes with a ready pod of cluster DNS."""
+        found = []
+        for node in kube.nodes.values():
+            if node.ready and not node.unschedulable and node.pod_subnet:
+                found.append(node)
+            if len(found) == 2:
+                break
+        return found
+
+    def objects(self, kube: ModelKube, now: float) -> NetworkObjects:
+        """Return what the API says."""
+        has_agents = kube.cni and not kube.network_deleted
+        pods = []
+        for node in kube.nodes.values():
+            if kube.proxies.get(node.machine, now) > now:
+                pods.append(UnreadyPod(KUBE_PROXY, f"kube-proxy-{node.name}", node.name))
+            if has_agents and (line := self.crashing_agents.get(node.machine)):
+                pods.append(UnreadyPod(FLANNEL, f"kube-flannel-ds-{node.name}", node.name, f"keeps crashing (exit code 1): {line}"))
+        return NetworkObjects(
+            daemon_sets=frozenset({KUBE_PROXY, FLANNEL} if has_agents else {KUBE_PROXY}),
+            unready_pods=tuple(pods),
+            backend="vxlan" if has_agents else "",
+            dns_address=DNS_ADDRESS,
+            dns_pods=tuple((_address(node.pod_subnet, 2), node.name) for node in self.dns_nodes(kube)),
+            dns_has_policies=self.dns_policy,
+        )
+
+    def probe(self, machine: Machine, kube: ModelKube | None, query: NetworkQuery, now: float, *, api_answers: bool) -> NetworkProbe:
+        """Return what the script finds on this machine."""
+        outcomes = dict.fromkeys(filter(None, (*query.pods, query.service, query.dns)), Outcome.SILENT)
+        own = kube.nodes.get(machine.owner.name) if kube is not None and machine.owner is not None else None
+        if kube is None or own is None:
+            return outcomes
+        if self.lost_probes:
+            self.lost_probes -= 1
+            return outcomes
+        for address in query.pods:
+            outcomes[address] = self._probe_pod(own, kube, address, now)
+        has_rules = kube.proxies.get(machine.name, now) <= now and machine.name not in self.broken_proxies
+        if has_rules and api_answers:
+            outcomes[query.service] = Outcome.ANSWERED
+        allowed = (node for node in self.dns_nodes(kube) if node is own or not self.dns_policy)
+        if query.dns and has_rules and any(self.connects(own, node, now) for node in allowed):
+            outcomes[query.dns] = Outcome.ANSWERED
+        return outcomes
+
+    def _probe_pod(self, own: ModelNode, kube: ModelKube, address: str, now: float) -> Outcome:
+        prefix, _, last = address.rpartition(".")
+        target = kube.node_with_subnet(f"{prefix}.0/24")
+        if target is None or not self._has_routes(own, now) or not target.tunnel_address:
+            return Outcome.UNROUTED
+        is_dropped = target.machine in self.closed_to_pods if last == "1" else self.dns_policy
+        if is_dropped or not self.connects(own, target, now):
+            return Outcome.SILENT
+        return Outcome.ANSWERED if self.works_between(own, target, now) else Outcome.ONLY_SMALL
