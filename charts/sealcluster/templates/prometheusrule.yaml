@@ -18,7 +18,7 @@ spec:
     {{- $runbooks := .runbookUrl }}
     {{- range $rule := $.Files.Get "files/alerts.yaml" | fromYamlArray }}
     {{- if not (has $rule.alert $disabled) }}
-    {{- if hasPrefix "http" (default "" $runbooks) }}
+    {{- if and $runbooks (ne (toString $runbooks) "docs/runbooks.md") }}
     {{- $_ := set $rule.annotations "runbook_url" (printf "%s#%s" $runbooks (lower $rule.alert)) }}
     {{- end }}
     - {{- toYaml $rule | nindent 6 }}

@@ -19,6 +19,11 @@ def is_terminal(reason: Reason) -> bool:
     return CATALOGUE[reason].nature is Nature.TERMINAL
 
 
+def summarize(account: object = None, *, assessment: object = None) -> object:
+    """Deprecated: read the status. Releases had either name for the argument."""
+    return importlib.import_module("sealcluster.status.conditions").summarize(account or assessment)
+
+
 _PLACES = {
     "Account": ("sealcluster.status.conditions", "Assessment"),
     "Finding": ("sealcluster.core.conditions", "ConditionValue"),
@@ -29,7 +34,7 @@ _PLACES = {
     "is_terminal": (__name__, "is_terminal"),
     "phase_word": ("sealcluster.status.conditions", "phase_word"),
     "set_conditions": ("sealcluster.status.conditions", "set_conditions"),
-    "summarize": ("sealcluster.status.conditions", "summarize"),
+    "summarize": (__name__, "summarize"),
     "timestamp": ("sealcluster.status.conditions", "timestamp"),
 }
 NAMES = list(_PLACES)

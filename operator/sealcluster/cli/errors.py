@@ -14,7 +14,7 @@ import typer.core
 
 from sealcluster.api import InvalidSealCluster
 from sealcluster.api.conditions import Reason
-from sealcluster.cli import habits, log_files
+from sealcluster.cli import habits, log_files, remedies
 from sealcluster.core.errors import SealError, TerminalError
 
 log = logging.getLogger("sealcluster.cli")
@@ -95,46 +95,9 @@ def _internal_error(error: Exception) -> typer.Exit:
     return typer.Exit(INTERNAL)
 
 
-_CLI_TERMS = (
-    (
-        re.compile(
-            r'kubectl patch sealcluster (\S+) .*"value":"([^"]+)".* && kubectl annotate .*/acknowledge-lost=(\S+) -n \S+ --overwrite'
-        ),
-        r"sealcluster status \1 -o yaml > \1.yaml, delete \2 in that file, then sealcluster apply -f \1.yaml --acknowledge-lost \3",
-    ),
-    (
-        re.compile(
-            r"kubectl annotate sealcluster (\S+) sealcluster\.io/acknowledge-lost=(\S+) -n \S+ --overwrite "
-            r"sealcluster\.io/restore=([^\s;@]+)(?:@[^\s;]+)?"
-        ),
-        r"sealcluster restore \1 --snapshot \3 --acknowledge-lost \2",
-    ),
-    (
-        re.compile(r"kubectl annotate sealcluster (\S+) sealcluster\.io/acknowledge-lost=(\S+)( -n \S+ --overwrite)?"),
-        r"sealcluster retry \1 --acknowledge-lost \2",
-    ),
-    (re.compile(r"the annotation sealcluster\.io/acknowledge-lost: "), "--acknowledge-lost "),
-    (
-        re.compile(r"kubectl annotate sealcluster \S+ -n \S+ --overwrite (sealcluster\.io/approve)=(\S+)"),
-        r'add the annotation \1: "\2" to the SealCluster, and apply it again',
-    ),
-    (
-        re.compile(r"kubectl annotate sealcluster (\S+) -n \S+ --overwrite sealcluster\.io/restore=([^\s;@]+)(?:@[^\s;]+)?"),
-        r"sealcluster restore \1 --snapshot \2",
-    ),
-    (re.compile(r"in the operator's setting SEALCLUSTER_MIRROR"), "with --mirror URL"),
-    (re.compile(r"in the operator's settings"), "with --insecure-registry HOST:PORT"),
-    (re.compile(r"to the operator's extra CA certificates"), "with --registry-ca FILE"),
-    (re.compile(r"in status\.lastFailure"), "with `sealcluster logs`"),
-)
-"""Parts of remedies that are written for users of the operator, and the same for the command line."""
-
-
 def cli_remedy(remedy: str) -> str:
-    """Rewrites a remedy for the command line: annotations and settings of the operator become options."""
-    for pattern, replacement in _CLI_TERMS:
-        remedy = pattern.sub(replacement, remedy)
-    return remedy
+    """Rewrites a remedy for a reader on the command line, with the terms in `remedies`."""
+    return remedies.with_flags(remedies.in_commands(remedy))
 
 
 _GOES_ON = re.compile(

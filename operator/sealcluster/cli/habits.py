@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-_REMOVE = "take them out of spec.hosts (`sealcluster status -o yaml > FILE`), then `sealcluster apply -f FILE`"
+_REMOVE = "take them out of spec.hosts with `sealcluster edit`"
 _IMAGES = "see `sealcluster image --help`, or use an image tool such as skopeo"
 _PASSWORD = "pass --password-file FILE or --ask-password; other users of this machine could read an argument"
 
 COMMANDS = {
-    "add": "repeat `sealcluster run IMAGE…` with the new addresses in --masters or --nodes",
+    "add": "repeat `sealcluster run` with the new addresses in --masters or --nodes",
     "init": "run `sealcluster run IMAGE… --masters ADDRESSES`",
-    "join": "repeat `sealcluster run IMAGE…` with the new addresses in --masters or --nodes",
+    "join": "repeat `sealcluster run` with the new addresses in --masters or --nodes",
     "reset": "run `sealcluster delete NAME --reset`",
     "cert": "add the names to spec.certificates.extraSANs, then `sealcluster apply -f FILE`",
     "scp": "put the file into an entry of spec.configs, or use scp",

@@ -12,7 +12,7 @@ import typer
 
 from sealcluster.api import Reason
 from sealcluster.api.built_in import forms
-from sealcluster.cli import errors
+from sealcluster.cli import errors, remedies
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import network_settings
 from sealcluster.cli.errors import print_message
@@ -140,7 +140,7 @@ class ImageWork:
         if self.format is Format.TEXT:
             show(output.findings(findings))
         else:
-            emit({"sources": [{**asdict(finding), "remedy": errors.cli_remedy(finding.remedy)} for finding in findings]}, self.format)
+            emit({"sources": [{**asdict(finding), "remedy": remedies.in_commands(finding.remedy)} for finding in findings]}, self.format)
         raise typer.Exit(errors.BLOCKED if any(finding.problem for finding in findings) else 0)
 
     def _save(self, name: str, file: Path, images: Callable[[ImageService, Workshop], Awaitable[Images]]) -> None:

@@ -13,35 +13,50 @@ from sealcluster.cli.commands.version import version_option
 from sealcluster.cli.errors import ErrorHandlingGroup
 from sealcluster.cli.typer_support import Command, flatten_options
 
-COMMANDS = {
-    "run": "Create a cluster, or add images and hosts to it.",
-    "apply": "Bring a cluster to the state in a manifest.",
-    "adopt": "Take over a cluster of kubeadm or sealos.",
-    "validate": "Check a manifest without any connection.",
-    "plan": "Show what SealCluster would do on each host.",
-    "preflight": "Run every check on every host.",
-    "status": "Show the state of a cluster and its hosts.",
-    "list": "List the clusters.",
-    "ui": "Show all clusters in a browser.",
-    "logs": "Show failed steps and job logs from hosts.",
-    "snapshots": "List or take snapshots of etcd.",
-    "restore": "Restore etcd from a snapshot.",
-    "rotate-authorities": "Replace a cluster's certificate authorities.",
-    "rotate-encryption-key": "Encrypt the cluster's Secrets with a new key.",
-    "recover": "Bring back the records of a cluster from a backup.",
-    "take-over": "Manage a cluster whose hosts have seen newer records.",
-    "retry": "Resume with the manifest that was applied last.",
-    "delete": "Clean and release the hosts, or leave them running.",
-    "pivot": "Hand a cluster over to an operator.",
-    "exec": "Run a command as root on the hosts.",
-    "kubeconfig": "Print the admin kubeconfig of a cluster.",
-    "gen": "Print the manifest that `run` would apply.",
-    "convert": "Convert a sealos Clusterfile into a manifest.",
-    "version": "Print the version.",
-    "help": "Explain a command.",
-    "image": "Build, inspect and move cluster images.",
+GROUPS = {
+    "Create and change": {
+        "run": "Create a cluster, or add images and hosts to it.",
+        "apply": "Bring a cluster to the state in a manifest.",
+        "edit": "Edit the manifest, see the plan, and apply it.",
+        "retry": "Resume with the manifest that was applied last.",
+        "adopt": "Take over a cluster of kubeadm or sealos.",
+        "pivot": "Hand a cluster over to an operator.",
+        "delete": "Clean and release the hosts, or leave them running.",
+    },
+    "Prepare": {
+        "gen": "Print the manifest that `run` would apply.",
+        "convert": "Convert a sealos Clusterfile into a manifest.",
+        "validate": "Check a manifest without any connection.",
+        "preflight": "Run every check on every host.",
+        "plan": "Show what SealCluster would do on each host.",
+        "image": "Build, inspect and move cluster images.",
+    },
+    "Use": {
+        "status": "Show the state of a cluster and its hosts.",
+        "list": "List the clusters.",
+        "ui": "Show all clusters in a browser.",
+        "kubeconfig": "Print the admin kubeconfig of a cluster.",
+        "exec": "Run a command as root on the hosts.",
+    },
+    "Renew keys": {
+        "rotate-authorities": "Replace a cluster's certificate authorities.",
+        "rotate-encryption-key": "Encrypt the cluster's Secrets with a new key.",
+    },
+    "Back up and recover": {
+        "snapshots": "List or take snapshots of etcd.",
+        "restore": "Restore etcd from a snapshot.",
+        "recover": "Bring back the records of a cluster from a backup.",
+        "take-over": "Manage a cluster whose hosts have seen newer records.",
+    },
+    "Get help": {
+        "logs": "Show failed steps and job logs from hosts.",
+        "support": "Write an archive for a bug report.",
+        "version": "Print the version.",
+        "help": "Explain a command.",
+    },
 }
-"""Summary of each command. Its file has a function of its name, whose docstring is its help text, or a `group` of subcommands."""
+"""Summary of each command, by task. Its file has a function of its name, whose docstring is its help text, or a `group` of subcommands."""
+COMMANDS = {name: summary for group in GROUPS.values() for name, summary in group.items()}
 
 
 @cache
@@ -73,9 +88,11 @@ class _Root(ErrorHandlingGroup):
         super().__init__(**{**settings, "commands": _Commands()})
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Lists the commands without loading them."""
-        with formatter.section("Commands"):
-            formatter.write_dl(list(COMMANDS.items()))
+        """Lists the commands by task, without loading them."""
+        width = max(map(len, COMMANDS))
+        for task, group in GROUPS.items():
+            with formatter.section(task):
+                formatter.write_dl([(name.ljust(width), summary) for name, summary in group.items()])
 
 
 app = typer.Typer(

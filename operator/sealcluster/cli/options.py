@@ -113,8 +113,9 @@ class ClusterOptions:
     """Description of a cluster, from which `run` and `gen` build a SealCluster."""
 
     images: Annotated[
-        list[str], typer.Argument(metavar="IMAGE", help="Cluster images in order. Exactly one must contain the root file system.")
-    ]
+        list[str] | None,
+        typer.Argument(metavar="IMAGE", help="Cluster images in order. A new cluster needs exactly one with a root file system."),
+    ] = None
     masters: Annotated[
         list[str] | None,
         typer.Option(

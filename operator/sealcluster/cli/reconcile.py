@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 import typer
@@ -12,13 +12,14 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
-from sealcluster.cli.input.request import Request, with_credentials
+from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
 from sealcluster.cli.output.report_changes import last_output
 from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
 from sealcluster.cli.state.records import Records, to_manifest
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.engine import Report
@@ -35,19 +36,24 @@ LAST_LINES = 20
 """Lines of a failed step's output with which a command ends."""
 
 
-def apply_request(context: Context, command: str, request: Request, wait: WaitOptions, output: Format) -> None:
-    """Brings the cluster to the requested state, then exits with a code that tells the result."""
+def apply_request(
+    context: Context, command: str, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None] = lambda: None
+) -> None:
+    """Brings the cluster to the requested state, then exits with a code that tells the result. Calls `stored` once the request is on record."""
     records = Records(context.common.root, request.cluster.name)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
-        if request.based_on is not None and request.based_on != generation(before):
+        if _is_outdated(context, records, before, request):
             raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
-        _validate(context, records, before, request.cluster)
+        validate_request(context, records, before, request.cluster)
         _check_lost_hosts(context, records, request.cluster, wait)
         cluster = _store(context, records, before, request)
         if command == "retry":
             cluster = annotated(cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))})
+        if command not in ("run", "retry"):  # a manifest has declared all of it
+            records.settle()
+        stored()
         report = _reconcile(context, records, cluster, wait, output)
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
@@ -96,9 +102,19 @@ def with_generation(before: SealCluster | None, cluster: SealCluster) -> SealClu
     return cluster.model_copy(update={"metadata": cluster.metadata.model_copy(update={"generation": number})})
 
 
-def _validate(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> None:
+def _is_outdated(context: Context, records: Records, before: SealCluster | None, request: Request) -> bool:
+    """True if the records have changed since the request was derived from them. A host that it forgets may be in use by now."""
+    if request.based_on is not None and request.based_on != generation(before):
+        return True
+    version = request.draft.state_version if request.draft else None
+    return version is not None and version != context.environment.run(records.management.load_state())[1]
+
+
+def validate_request(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> None:
+    """Raises TerminalError or InvalidSealCluster if the cluster with these records cannot take the SealCluster."""
     if before is not None and not cluster.deleting:
         _refuse_deleting(before)
+    refuse_wrong_types(context, cluster)
     made_from = context.environment.run(created_from(records.management, (before or cluster).spec))
     problems = validate_change(made_from, cluster.spec)
     if problems:
@@ -132,9 +148,12 @@ def _store(context: Context, records: Records, before: SealCluster | None, reque
     cluster = with_generation(before, request.cluster)
     for (kind, name), data in request.referenced.items():
         context.environment.run(records.management.put(kind, name, data))
+    settings = Settings() if request.draft and request.draft.afresh else records.settings()
     records.store_settings(
-        records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
+        settings.updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
     )
+    if request.draft:
+        records.store_before_run(cluster, request.draft.settled)
     records.store_applied(cluster)
     return cluster
 
@@ -153,6 +172,7 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     if output is not Format.TEXT:
         emit(to_manifest(cluster, status), output)
     if report.ready:
+        records.settle()
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
     elif not report.released:
         print_message(*_why_stopped(report))

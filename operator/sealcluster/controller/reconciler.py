@@ -31,6 +31,7 @@ from sealcluster.kube.events import EventRecorder
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.status import StatusWriter
+from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.status.report import superseded
 
 log = logging.getLogger("sealcluster.controller")
@@ -218,7 +219,7 @@ class Reconciler:
                 return
         else:
             await self._update_finalizer(self._finalizer.add)
-            errors = validate(cluster.spec) or await self._immutable_field_errors(cluster)
+            errors = validate(cluster.spec) or await self._type_errors(cluster) or await self._immutable_field_errors(cluster)
             if errors:
                 await self._refuse(errors)
                 return
@@ -308,6 +309,12 @@ class Reconciler:
             record, _ = await self._management.load_state()
             self._accepted = accepted_spec(record)
         return self._accepted
+
+    async def _type_errors(self, cluster: SealCluster) -> list[FieldError]:
+        """Find values that kubeadm cannot read. Only then is the state record needed, for the documents that the cluster has already."""
+        if not type_errors(cluster.spec):
+            return []
+        return type_errors(cluster.spec, (await self._management.load_state())[0])
 
     async def _immutable_field_errors(self, cluster: SealCluster) -> list[FieldError]:
         """Compare the spec with the one that the cluster was created from. That one is in the state record, whatever specs came in between."""

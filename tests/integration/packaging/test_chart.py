@@ -380,6 +380,11 @@ def test_every_alert_has_a_runbook_and_every_runbook_an_alert() -> None:
         assert rule["labels"]["severity"] in ("warning", "critical")
 
 
+def test_runbooks_may_be_published_at_an_address_without_a_scheme() -> None:
+    rule = alerts("--set", "metrics.prometheusRule.runbookUrl=wiki.example/r")[0]
+    assert rule["annotations"]["runbook_url"] == f"wiki.example/r#{rule['alert'].lower()}"
+
+
 def test_an_alert_links_nowhere_unless_the_runbooks_are_published() -> None:
     assert not [rule["alert"] for rule in alerts() if "runbook_url" in rule["annotations"]]
 

@@ -46,6 +46,19 @@ def test_a_refused_edit_changes_only_the_conditions_about_the_refusal(restart):
     simulate_operator(tell, specs.spec(1, 1), ready=True)
 
 
+@pytest.mark.thorough
+def test_a_value_that_kubeadm_cannot_read_is_refused_before_any_host_is_updated():
+    async def tell(plane):
+        done = sum(plane.model.ledger.starts.values())
+        plane.submit(specs.spec(1, 0, kubeadm={"kubelet": {"maxPods": "200"}}))
+        await plane.until(lambda: is_refused(plane), 60)
+        assert "spec.kubeadm.kubelet.maxPods: must be a whole number" in str(plane.object()["status"]["conditions"])
+        await asyncio.sleep(60)
+        assert sum(plane.model.ledger.starts.values()) == done
+
+    simulate_operator(tell, specs.spec(1, 0), ready=True)
+
+
 def test_an_invalid_edit_does_not_stop_a_creation():
     async def tell(plane):
         await plane.until(lambda: any(step == "claim" for _, step, _, _ in plane.model.ledger.starts), 600)

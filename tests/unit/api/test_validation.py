@@ -181,6 +181,12 @@ def test_api_servers_with_a_bind_address_cannot_serve_the_address_of_the_control
     assert "do not answer at spec.endpoint.address" in str(error)
 
 
+@pytest.mark.parametrize("everywhere", ["0.0.0.0", "::", "::0", "0:0:0:0:0:0:0:0", "::ffff:0.0.0.0"])
+def test_api_servers_that_listen_on_all_addresses_can_serve_it(everywhere):
+    kubeadm = {"cluster": {"apiServer": {"extraArgs": {"bind-address": everywhere}}}}
+    assert validate(spec({"kubeadm": kubeadm, "endpoint": {"address": "10.0.0.100"}})) == []
+
+
 def test_flags_that_move_the_api_server_or_its_data_are_fixed():
     def with_flags(**flags):
         return spec({"kubeadm": {"cluster": {"apiServer": {"extraArgs": {k.replace("_", "-"): v for k, v in flags.items()}}}}})

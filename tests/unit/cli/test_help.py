@@ -1,9 +1,12 @@
 """Help texts: complete sentences, no Python types, the most useful options first."""
 
+from pathlib import Path
+
 import pytest
 from typer.testing import CliRunner
 
-from sealcluster.cli.main import COMMANDS, app
+from sealcluster.cli import commands
+from sealcluster.cli.main import COMMANDS, GROUPS, app
 
 
 def shown(*words: str) -> str:
@@ -11,9 +14,15 @@ def shown(*words: str) -> str:
 
 
 def test_the_list_of_commands_truncates_no_summary() -> None:
-    rows = shown().partition("Commands:\n")[2].splitlines()
-    assert [row.split()[0] for row in rows[: len(COMMANDS)]] == list(COMMANDS)
-    assert [row for row in rows[: len(COMMANDS)] if not row.endswith(".") or row.endswith("..")] == []
+    for task, group in GROUPS.items():
+        rows = shown().partition(f"\n{task}:\n")[2].partition("\n\n")[0].splitlines()
+        assert [row.split()[0] for row in rows] == list(group)
+        assert [row for row in rows if not row.endswith(".") or row.endswith("..")] == []
+
+
+def test_every_command_is_in_one_group() -> None:
+    files = {file.stem.replace("_", "-") for file in Path(commands.__file__).parent.glob("[a-z]*.py")}
+    assert sorted(name for group in GROUPS.values() for name in group) == sorted(files)
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -25,7 +34,7 @@ def test_help_shows_no_python_types(name: str) -> None:
 
 @pytest.mark.parametrize(
     ("name", "usage"),
-    [("run", "[OPTIONS] IMAGE..."), ("status", "[OPTIONS] [CLUSTER]"), ("exec", "[OPTIONS] -- COMMAND..."), ("version", "[OPTIONS]")],
+    [("run", "[OPTIONS] [IMAGE...]"), ("status", "[OPTIONS] [CLUSTER]"), ("exec", "[OPTIONS] -- COMMAND..."), ("version", "[OPTIONS]")],
 )
 def test_the_usage_line(name: str, usage: str) -> None:
     assert shown(name).splitlines()[0].endswith(f"{name} {usage}")

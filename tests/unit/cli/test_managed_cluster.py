@@ -279,3 +279,13 @@ def test_preflight_shows_the_operators_report_without_connecting_to_a_host(plane
     assert (done.code, "FAILED: default-m1: 1 CPUs, 2 needed" in done.out) == (3, True)
     assert "Checked on 2027-01-15 at 08:00 UTC" in page.read_text()
     assert not (plane.state / "default").exists()
+
+
+def test_remedies_for_an_operator_name_its_settings_and_no_flag(plane):
+    remedy = "name a mirror in the operator's setting SEALCLUSTER_MIRROR, or correct spec.ssh.user"
+    server = plane.environment.kube
+    path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
+    body = {"status": {"lastFailure": {**STATUS["lastFailure"], "remedy": remedy}}}
+    plane.environment.run(server.request("PATCH", path, doing="writing status", content_type="application/merge-patch+json", body=body))
+    for command in ("status", "logs"):
+        assert f"  remedy: {remedy}\n" in plane(command, "-n", "clusters").out

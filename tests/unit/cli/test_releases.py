@@ -92,6 +92,7 @@ def test_deprecated_python_names_mean_what_they_meant():
     assert (api.is_terminal(api.Reason.INVALID_SPEC), api.is_terminal(api.Reason.CLUSTER_READY)) == (True, False)
     blocked = api.Account(blocked=api.Note(api.Reason.INVALID_SPEC, "wrong"))
     assert api.summarize(blocked)[api.ConditionType.STALLED] == api.Finding.true(api.Reason.INVALID_SPEC, "wrong")
+    assert api.summarize(account=blocked) == api.summarize(assessment=blocked) == api.summarize(blocked)
     spec = read_manifests(GOLDEN / "c2999e60/manifests/minimal.yaml").cluster.spec
     assert (*spec.masters(), *spec.workers()) == spec.hosts
     first = spec.host(spec.hosts[0].name)

@@ -238,11 +238,11 @@ async def test_a_bad_download_leaves_nothing_behind_that_is_trusted(
     assert await build(mirrored) == await build(mirrored, store="other")
 
 
-async def test_an_unreachable_source_names_the_setting(mirrored: ImageSettings) -> None:
+async def test_a_closed_mirror_is_named_and_no_mirror_is_advised(mirrored: ImageSettings) -> None:
     mirror = Mirror({**mirrored.mirror.servers, **Mirror.parse(["get.helm.sh=http://127.0.0.1:1"]).servers})
     with pytest.raises(RegistryUnavailable, match=r"get\.helm\.sh/helm-.*127\.0\.0\.1:1") as raised:
         await build(replace(mirrored, mirror=mirror))
-    assert "SEALCLUSTER_MIRROR" in raised.value.remedy
+    assert raised.value.remedy == "check that the mirror 127.0.0.1:1 runs and can be reached from here, and that its URL is right"
 
 
 async def test_files_and_container_images_go_through_the_proxy(upstream: Upstream, mirrored: ImageSettings) -> None:

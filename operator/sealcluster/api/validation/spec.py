@@ -95,7 +95,7 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
                 "spec.endpoint.address", f"lies inside spec.network.{name}: choose an unused address in the hosts' own network"
             )
     bound = spec.kubeadm.api_server_flags.get("bind-address", "")
-    if endpoint.address and bound not in ("", "0.0.0.0", "::"):  # nosec B104  # compared only
+    if endpoint.address and not _is_every_address(bound):
         yield FieldError(
             "spec.kubeadm.cluster.apiServer.extraArgs",
             f"with bind-address {bound}, API servers do not answer at spec.endpoint.address: remove one of the two",
@@ -103,6 +103,15 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     default = type(endpoint)().vip
     if endpoint.load_balancer is LoadBalancer.EXTERNAL and endpoint.vip == default:
         yield FieldError("spec.endpoint.vip", "must be the address of your load balancer if spec.endpoint.loadBalancer is External")
+
+
+def _is_every_address(bind_address: str) -> bool:
+    """True if a server with this bind-address listens on all addresses, however that is spelled."""
+    try:
+        address = ipaddress.ip_address(bind_address.strip() or "::")
+    except ValueError:
+        return False
+    return (getattr(address, "ipv4_mapped", None) or address).is_unspecified
 
 
 def _certificate_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

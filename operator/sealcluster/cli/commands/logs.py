@@ -67,7 +67,7 @@ def _from_management_cluster(
     if output is not Format.TEXT:
         emit(failure_details.document(name, entries), output)
         return
-    show(failure_details.lines(entries, tail))
+    show(failure_details.lines(entries, tail, str))  # no flag reaches an operator
     printed = {(e.key, e.time) for e in entries}
     reported = ""
     while follow:
@@ -83,4 +83,4 @@ def _from_management_cluster(
         for entry in failure_details.of_host(entries, host):
             if (entry.key, entry.time) not in printed:
                 printed.add((entry.key, entry.time))
-                show(["", *failure_details.lines((entry,), tail)])
+                show(["", *failure_details.lines((entry,), tail, str)])

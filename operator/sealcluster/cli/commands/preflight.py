@@ -47,7 +47,8 @@ def preflight(
     For a cluster of an operator, shows the operator's last report and connects to no host.
     """
     context = make_context(ctx, common)
-    if file is None and managed_cluster.is_selected(context, management, cluster):
+    managed = file is None and managed_cluster.is_selected(context, management, cluster)
+    if managed:
         name, (results, time, omitted) = managed_cluster.preflight(context, management, cluster)
     else:
         view = observe(context, make_request(context, cluster, file, login, registries), images=False).view
@@ -61,7 +62,7 @@ def preflight(
     if omitted:
         print_message(f"the operator's report has no room for {omitted} more results; failed checks come first")
     if output.format is Format.TEXT:
-        show(preflight_table.lines(results))
+        show(preflight_table.lines(results, str if managed else errors.cli_remedy))
     else:
         emit(preflight_table.document(name, results), output.format)
     if any(check.blocks for check in results):

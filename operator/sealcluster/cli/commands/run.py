@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import typer
 
 from sealcluster.cli.context import make_context
-from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.ssh_names import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import apply_request, generation
-from sealcluster.cli.state.records import Records, to_manifest
 
 
 def run(
@@ -25,11 +26,12 @@ def run(
 ) -> None:
     """Create a cluster on bare machines. For an existing cluster, resume, and add new images and hosts.
 
-    If the command is interrupted or fails, run it again: it resumes. To remove hosts or images, edit the manifest and use `apply`.
+    If the command is interrupted or fails, run it again: it resumes. If you correct it, what no host was changed for is forgotten.
+    To remove hosts or images, use `edit`.
     """
     context = make_context(ctx, common)
-    before = Records(common.root, options.name).last_applied()
-    document = build(options, to_manifest(before) if before else None)
+    found = draft(context, options)
+    before, document = found.stored, found.document
     key, own_keys = refer_to_keys(document["spec"], options, login, new=before is None)
     request = Request(validated(document), login=login, registries=registries, based_on=generation(before), key=key, own_keys=own_keys)
-    apply_request(context, "run", request, wait, output.format)
+    apply_request(context, "run", replace(request, draft=found), wait, output.format)

@@ -32,8 +32,8 @@ Document = dict[str, Any]
 def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document:
     """Returns the SealCluster as a document that is not validated yet. `before`: the manifest that was applied last, if any."""
     spec: Document = dict(before["spec"]) if before else {}
-    refuse_strays(options.images, [*(options.masters or ()), *(options.nodes or ())])
-    refs, existing = [image_reference(text, options.transport) for text in options.images], spec.get("images", [])
+    refuse_strays(options.images or (), [*(options.masters or ()), *(options.nodes or ())])
+    refs, existing = [image_reference(text, options.transport) for text in options.images or ()], spec.get("images", [])
     network = Network.NONE if spec.get("adopt") and options.network is not Network.FLANNEL else options.network  # it has its own
     spec["images"] = _images(with_pod_network(refs, network, [image["ref"] for image in existing]), existing)
     masters, nodes = targets(options, "--masters"), targets(options, "--nodes")
@@ -105,7 +105,7 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
                 raise TerminalError(
                     f"reading {option}: {address} is already host {host['name']} with the role {', '.join(host['roles'])}",
                     reason=Reason.INVALID_SPEC,
-                    remedy="to change a role, edit the output of `status -o yaml` and run `apply -f` on it",
+                    remedy="to change a role, run `sealcluster edit`",
                 )
             if target.port:
                 host["port"] = target.port

@@ -15,6 +15,7 @@ from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
 from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.errors import TerminalError
+from sealcluster.render.kubeadm.value_types import unknown_fields
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
 """Data of Secrets and ConfigMaps that a SealCluster refers to, by (kind, name)."""
@@ -69,7 +70,7 @@ def validated(document: Mapping[str, Any]) -> SealCluster:
     problems = validate(cluster.spec)
     if problems:
         raise InvalidSealCluster(problems)
-    for warning in overridden_variables(cluster.spec):
+    for warning in (*overridden_variables(cluster.spec), *unknown_fields(cluster.spec)):
         print_message(f"warning: {warning}")
     return usable(cluster)
 

@@ -29,7 +29,7 @@ def with_pod_network(refs: Sequence[str], asked: Network | None, existing: Seque
     only_root = not existing and len(refs) == 1 and is_built_in_root(refs[0])
     if has_flannel or asked is Network.NONE or not (only_root or asked is Network.FLANNEL):
         return list(refs)
-    return [refs[0], DEFAULT_NETWORK, *refs[1:]]
+    return [*refs[:1], DEFAULT_NETWORK, *refs[1:]]
 
 
 def is_built_in_root(ref: str) -> bool:

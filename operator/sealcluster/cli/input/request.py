@@ -6,16 +6,18 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from sealcluster.api import KeyRef, SealCluster, SecretRef
+from sealcluster.api import InvalidSealCluster, KeyRef, SealCluster, SecretRef
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import credentials
+from sealcluster.cli.input.corrections import Draft
 from sealcluster.cli.input.manifests import ReferencedData, read_manifests
 from sealcluster.cli.options import LoginOptions, RegistryOptions
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
 from sealcluster.kube.secret_data import AGENT
+from sealcluster.render.kubeadm.value_types import type_errors
 
 
 @dataclass(frozen=True)
@@ -33,6 +35,8 @@ class Request:
     """The key from ~/.ssh/config, for a cluster without credentials."""
     own_keys: Mapping[str, Path] = field(default_factory=dict)
     """Other keys from there, by the Secret that gets each."""
+    draft: Draft | None = field(default=None, repr=False)
+    """For `run`: what the SealCluster was derived from."""
 
 
 def make_request(context: Context, cluster: str | None, file: Path | None, login: LoginOptions, registries: RegistryOptions) -> Request:
@@ -46,7 +50,17 @@ def make_request(context: Context, cluster: str | None, file: Path | None, login
             remedy="pass only one of them",
         )
     manifests = read_manifests(file)
+    refuse_wrong_types(context, manifests.cluster)
     return Request(manifests.cluster, manifests.referenced, login, registries)
+
+
+def refuse_wrong_types(context: Context, cluster: SealCluster) -> None:
+    """Raises InvalidSealCluster for values that kubeadm cannot read, unless the running cluster has their document already."""
+    if not type_errors(cluster.spec):
+        return
+    state, _ = context.environment.run(context.records(cluster.name).management.load_state())
+    if problems := type_errors(cluster.spec, state):
+        raise InvalidSealCluster(problems)
 
 
 def with_credentials(records: Records, request: Request) -> Request:

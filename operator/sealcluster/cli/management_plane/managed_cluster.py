@@ -85,7 +85,8 @@ def watch(
 
 def _view(body: Body) -> status_tree.StatusView:
     hosts = [Host.model_validate(host) for host in body["spec"]["hosts"]]
-    return status_tree.StatusView(body["metadata"]["name"], SealClusterStatus.model_validate(body.get("status") or {}), hosts)
+    found = SealClusterStatus.model_validate(body.get("status") or {})
+    return status_tree.StatusView(body["metadata"]["name"], found, hosts, rewrite=str)  # no flag reaches an operator
 
 
 def plan(context: Context, management: ManagementOptions, cluster: str | None, output: Format) -> int:
@@ -213,6 +214,11 @@ def read_status(context: Context, management: ManagementOptions, cluster: str | 
     """Returns name and status of the object."""
     shown = _view(_read(context, management, cluster))
     return shown.name, shown.status
+
+
+def read_object(context: Context, management: ManagementOptions, cluster: str | None) -> Body:
+    """Returns the object as the API server has it."""
+    return _read(context, management, cluster)
 
 
 def _check_lost_hosts(body: Body, lost: Mapping[str, str]) -> None:

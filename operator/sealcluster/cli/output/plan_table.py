@@ -7,6 +7,7 @@ from typing import Any
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.output.newer_recipes import recipe_lines
+from sealcluster.cli.remedies import in_commands
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
 from sealcluster.status.newer_recipes import newer_recipes
@@ -44,8 +45,8 @@ def document(report: Report) -> dict[str, Any]:
                 "host": problem.host or None,
                 "reason": problem.reason,
                 "message": problem.message,
-                "remedy": cli_remedy(problem.remedy) or None,
-                "hint": cli_remedy(problem.remedy) or None,  # deprecated
+                "remedy": in_commands(problem.remedy) or None,
+                "hint": in_commands(problem.remedy) or None,  # deprecated
                 "needsPerson": problem.terminal,
                 "concernsCluster": problem.cluster,
             }

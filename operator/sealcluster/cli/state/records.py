@@ -7,6 +7,8 @@ The files beside those of `LocalManagement`::
         settings.json    how to connect to registries
         status.json      the last status, for transition times and `sealcluster ui`
         preflight.json   the last preflight report, for `sealcluster ui`
+        before-run.json  the spec to which an unfinished `run` has added (`corrections`)
+        edit-N.yaml      what was typed in `edit` on generation N, until it is applied
         busy             lock of the command that changes this cluster (`cluster_lock`)
 """
 
@@ -32,6 +34,7 @@ from sealcluster.core.errors import TerminalError
 
 log = logging.getLogger("sealcluster.cli")
 
+_BEFORE_RUN = "before-run.json"
 _HEADER = "# The SealCluster that was applied last. Edit a copy and `sealcluster apply -f` it; edits here are overwritten.\n"
 
 
@@ -89,6 +92,24 @@ class Records:
         """Stores the SealCluster."""
         private_files.write(self.directory / "cluster.yaml", (_HEADER + to_yaml(to_manifest(cluster))).encode())
 
+    def before_run(self, applied: SealCluster) -> dict[str, Any] | None:
+        """Returns the spec to which an unfinished `run` added to get `applied`; empty for a new cluster. None if there is no such `run`."""
+        data = private_files.read(self.directory / _BEFORE_RUN)
+        try:
+            found = json.loads(data or "{}")
+            return dict(found["spec"]) if found and found["generation"] == applied.metadata.generation else None
+        except (ValueError, KeyError, TypeError) as error:
+            log.warning("ignoring the unreadable file %s: %s", self.directory / _BEFORE_RUN, error)
+            return None
+
+    def store_before_run(self, applied: SealCluster, spec: Mapping[str, Any]) -> None:
+        """Stores what `before_run` returns."""
+        private_files.write(self.directory / _BEFORE_RUN, json.dumps({"generation": applied.metadata.generation, "spec": spec}).encode())
+
+    def settle(self) -> None:
+        """Makes all of the applied SealCluster stay, whatever a later `run` names."""
+        (self.directory / _BEFORE_RUN).unlink(missing_ok=True)
+
     def settings(self) -> Settings:
         """Returns the registry settings."""
         data = private_files.read(self.directory / "settings.json")
@@ -144,7 +165,7 @@ class Records:
 
     def forget_applied(self) -> None:
         """Deletes the SealCluster and its status. The state record and the certificate authorities stay."""
-        for name in ("cluster.yaml", "status.json", "preflight.json"):
+        for name in ("cluster.yaml", "status.json", "preflight.json", _BEFORE_RUN):
             (self.directory / name).unlink(missing_ok=True)
 
     def remove(self) -> None:

@@ -140,4 +140,6 @@ class Sources:
             return error.remedy
         if isinstance(error, ImageAuthFailed):
             return f"put user and password into the mirror's URL: {server.scheme}://USER:PASSWORD@{server.host}"
-        return f"check that {server.host} delivers the content of {host}; to use another server, {REMEDY}"
+        if isinstance(error, RegistryUnavailable):
+            return f"check that the mirror {server.host} runs and can be reached from here, and that its URL is right"
+        return f"check the version, and that the mirror {server.host} delivers the content of {host}"

@@ -1,0 +1,137 @@
+"""`sealcluster edit`."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import subprocess
+from dataclasses import replace
+from pathlib import Path
+
+import typer
+
+from sealcluster.api import InvalidSealCluster, SealCluster
+from sealcluster.api.conditions import Reason
+from sealcluster.cli.context import Context, make_context, show
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.manifests import read_manifests
+from sealcluster.cli.input.removals import confirm_removals
+from sealcluster.cli.input.request import Request
+from sealcluster.cli.inspect import observe
+from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, WaitOptions
+from sealcluster.cli.output import plan_table
+from sealcluster.cli.reconcile import apply_request, generation, validate_request
+from sealcluster.cli.session import acknowledge, annotated
+from sealcluster.cli.state import handover, private_files
+from sealcluster.cli.state.records import Records, to_manifest, to_yaml
+from sealcluster.core.errors import SealError, TerminalError
+
+_HEADER = "# Save and close to see the plan; nothing is changed before you agree. To discard your edits, empty the file.\n"
+
+
+def edit(ctx: typer.Context, wait: WaitOptions, common: CommonOptions, cluster: ClusterArgument = None) -> None:
+    """Open the manifest in $VISUAL or $EDITOR, show the plan, and apply it if you agree.
+
+    Until your text is applied, it is kept in the state directory, and the next `edit` opens it again.
+    """
+    context = make_context(ctx, common)
+    records = context.records(cluster)
+    applied = records.require_applied()
+    handover.refuse(records.directory, "changing")
+    original = (_HEADER + to_yaml(to_manifest(applied))).encode()
+    file = _open_draft(records, applied, original)
+    try:
+        request = _edit_until_agreed(context, records, applied, file, original, wait)
+        if request is None:
+            file.unlink(missing_ok=True)
+            print_message("nothing was changed")
+            return
+        apply_request(context, "edit", request, wait, Format.TEXT, stored=lambda: file.unlink(missing_ok=True))
+    finally:
+        if private_files.read(file) == original:
+            file.unlink()
+        if file.exists():
+            print_message(f"your text is kept in {file}")
+
+
+def _open_draft(records: Records, applied: SealCluster, original: bytes) -> Path:
+    """Returns the file to edit. A text from before another change is only named: applying it would undo that change."""
+    file = records.directory / f"edit-{generation(applied)}.yaml"
+    for other in sorted(set(records.directory.glob("edit-*.yaml")) - {file}):
+        print_message(f"note: {other} has edits from before the cluster's last change; copy what you need, then delete it")
+    if file.exists():
+        print_message("opening your earlier edits, which were not applied")
+    else:
+        private_files.write(file, original)
+    return file
+
+
+def _edit_until_agreed(
+    context: Context, records: Records, applied: SealCluster, file: Path, original: bytes, wait: WaitOptions
+) -> Request | None:
+    """Returns the request to which the user has agreed; None if the text asks for nothing."""
+    while True:
+        _run_editor(file)
+        text = private_files.read(file) or b""
+        if text == original or not text.strip():
+            return None
+        try:
+            request = _read(context, records, applied, file)
+            _show_plan(context, records, applied, request, wait)
+        except (InvalidSealCluster, SealError) as error:
+            _print_error(error)
+            if _answer("Edit again? [Y/n]") in ("", "y", "yes"):
+                continue
+            raise _declined(applied) from None
+        answer = _answer("Apply? [y/N, or e to edit again]")
+        if answer in ("y", "yes"):
+            return request
+        if answer not in ("e", "edit"):
+            raise _declined(applied)
+
+
+def _run_editor(file: Path) -> None:
+    editor = os.environ.get("VISUAL", "").strip() or os.environ.get("EDITOR", "").strip() or "vi"
+    try:
+        code = subprocess.run([*shlex.split(editor), str(file)], check=False).returncode  # nosec B603  # the user's own editor
+    except (OSError, ValueError) as error:
+        remedy = "set VISUAL or EDITOR to an editor, such as nano or 'code --wait'"
+        raise TerminalError(f"starting the editor {editor}: {error}", reason=Reason.INVALID_SPEC, remedy=remedy) from error
+    if code != 0:
+        raise TerminalError(f"editing: {editor} ended with exit code {code}", reason=Reason.INVALID_SPEC)
+
+
+def _read(context: Context, records: Records, applied: SealCluster, file: Path) -> Request:
+    manifests = read_manifests(file)
+    if manifests.cluster.name != applied.name:
+        raise TerminalError("metadata.name: cannot be changed", reason=Reason.IMMUTABLE_FIELD, remedy=f"set it to {applied.name} again")
+    validate_request(context, records, applied, manifests.cluster)
+    return Request(manifests.cluster, manifests.referenced, based_on=generation(applied))
+
+
+def _show_plan(context: Context, records: Records, applied: SealCluster, request: Request, wait: WaitOptions) -> None:
+    lost = acknowledge(request.cluster.metadata.annotations, wait.lost_hosts) if wait.lost_hosts else {}
+    show(plan_table.lines(observe(context, replace(request, cluster=annotated(request.cluster, lost)))))
+    state, _ = context.environment.run(records.management.load_state())
+    confirm_removals(request.cluster, applied, state, yes=True)  # only names them: the question about the plan follows
+
+
+def _print_error(error: InvalidSealCluster | SealError) -> None:
+    if isinstance(error, SealError):
+        print_message(error.message, error.remedy)
+        return
+    for item in error.errors:
+        print_message(str(item))
+
+
+def _answer(question: str) -> str:
+    """Asks the user. The end of the input means no."""
+    try:
+        return str(typer.prompt(question, err=True, default="", show_default=False)).strip().lower()
+    except typer.Abort:
+        return "no"
+
+
+def _declined(applied: SealCluster) -> TerminalError:
+    remedy = f"to go on with your edits, run `sealcluster edit {applied.name}`"
+    return TerminalError(f"changing {applied.name}: nothing was applied", reason=Reason.INVALID_SPEC, remedy=remedy)

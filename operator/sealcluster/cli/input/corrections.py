@@ -1,0 +1,127 @@
+"""Decides what `run` builds on: the stored manifest, without what an unfinished `run` added and no host was changed for.
+
+`run` only adds, so a mistyped image, address or port would stay for good. What a manifest declared, and what was in
+place when the cluster was last Ready, is never forgotten.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from sealcluster.api import Role, SealCluster
+from sealcluster.api.conditions import Reason
+from sealcluster.cli.context import Context
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.options import ClusterOptions
+from sealcluster.cli.state.records import Records, cluster_names, to_manifest
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.state import StateRecord
+
+Document = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Draft:
+    """The manifest that `run` would apply, and what it was derived from."""
+
+    document: Document
+    stored: SealCluster | None
+    """The SealCluster that was applied last."""
+    settled: Document
+    """The part of its spec that no later `run` may forget; empty if there is none."""
+    state_version: str | None = None
+    """Version of the state record that told what may be forgotten; None if it was not asked."""
+    afresh: bool = False
+    """True if nothing of `stored` is kept."""
+
+
+def draft(context: Context, options: ClusterOptions) -> Draft:
+    """Returns the manifest for the options of `run` or `gen`, and prints what it forgets."""
+    records = Records(context.common.root, options.name)
+    stored = records.last_applied()
+    _refuse_incomplete(options, records, exists=stored is not None)
+    if stored is None:
+        return Draft(build(options, None), None, {})
+    manifest, before = to_manifest(stored), records.before_run(stored)
+    if before is None:
+        return Draft(build(options, to_manifest(stored)), stored, manifest["spec"])
+    state, version = context.environment.run(records.management.load_state())
+    settled = settled_spec(manifest["spec"], before, state or StateRecord(""))
+    afresh = bool(not settled and options.images and options.masters)
+    start = _with_hosts(settled, manifest["spec"], options) if settled else manifest["spec"]
+    document = build(options, None if afresh else {**manifest, "spec": start})
+    places = {host["name"]: place for place, host in enumerate(manifest["spec"]["hosts"])}
+    if not afresh:  # a host that is named again keeps its place, so that the same command changes nothing
+        document["spec"]["hosts"].sort(key=lambda host: places.get(host["name"], len(places)))
+    _tell_forgotten(manifest["spec"], document["spec"])
+    return Draft(document, stored, settled, version, afresh)
+
+
+def settled_spec(spec: Document, before: Mapping[str, Any], state: StateRecord) -> Document:
+    """Returns the spec without what was added to `before` and has reached no host; empty if nothing is left. Pure."""
+    if not before and not state.inventory and not state.init.initialized:
+        return {}
+    former = {host["name"]: host for host in before.get("hosts", ())}
+    hosts = [_settled_host(host, former, state) for host in spec["hosts"] if host["name"] in {*former, *state.inventory}]
+    images = _settled_images(spec["images"], before.get("images", ()), state)
+    return {**spec, "hosts": hosts, "images": images, "ssh": _settled_login(spec["ssh"], before.get("ssh", spec["ssh"]), state)}
+
+
+def _settled_images(images: Sequence[Document], before: Sequence[Document], state: StateRecord) -> list[Document]:
+    """An image is on record before any host gets it. One that is not gives way to the one that it replaced, if any."""
+    former = {image["name"]: image for image in before}
+    recorded = {(name, record.ref) for name, record in state.images.items()}
+    found = (image if (image["name"], image["ref"]) in recorded else former.get(image["name"]) for image in images)
+    return [image for image in found if image is not None]
+
+
+def _settled_host(host: Document, former: Mapping[str, Document], state: StateRecord) -> Document:
+    entry = state.inventory.get(host["name"])
+    port_worked = entry is not None and entry.port == host.get("port")
+    return host if port_worked else _restored(host, former.get(host["name"], host), "port")
+
+
+def _settled_login(ssh: Document, former: Mapping[str, Any], state: StateRecord) -> Document:
+    """The inventory has the user and the port by which each host was last reached."""
+    for field in ("user", "port"):
+        if all(getattr(entry, field) != ssh.get(field) for entry in state.inventory.values()):
+            ssh = _restored(ssh, former, field)
+    return ssh
+
+
+def _restored(section: Document, former: Mapping[str, Any], field: str) -> Document:
+    if field in former:
+        return {**section, field: former[field]}
+    return {name: value for name, value in section.items() if name != field}
+
+
+def _with_hosts(settled: Document, spec: Document, options: ClusterOptions) -> Document:
+    """Returns the settled spec, with the unsettled hosts that the command does not correct because it names no others."""
+    has_control_plane = any(Role.CONTROL_PLANE in map(Role, host["roles"]) for host in settled["hosts"])
+    if options.masters or (options.nodes and has_control_plane):
+        return dict(settled)
+    kept = {host["name"]: host for host in settled["hosts"]}
+    return {**settled, "hosts": [kept.get(host["name"], host) for host in spec["hosts"]]}
+
+
+def _tell_forgotten(old: Document, new: Document) -> None:
+    names, addresses = {image["name"] for image in new["images"]}, {host["address"] for host in new["hosts"]}
+    gone = [image["ref"] for image in old["images"] if image["name"] not in names]
+    gone += [host["address"] for host in old["hosts"] if host["address"] not in addresses]
+    if gone:
+        print_message(f"note: forgetting {', '.join(gone)} of the unfinished `run`: no host was changed for that")
+
+
+def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: bool) -> None:
+    if options.images or (exists and (options.masters or options.nodes or options.network)):
+        return
+    if exists:
+        cause, remedy = "they name no IMAGE and no host", f"to resume, run `sealcluster retry {records.name}`"
+    else:
+        others = ", ".join(name for name in cluster_names(records.root) if name != records.name)
+        cause = f"there is no cluster {records.name}, and a new one needs an IMAGE"
+        remedy = f"to add hosts to {others}, pass --name" if others else "name one, such as kubernetes:vX.Y.Z"
+    raise TerminalError(f"reading the arguments: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)
