@@ -509,6 +509,11 @@ spec:
                     type: object
                 type: object
                 default: {}
+              installPackages:
+                type: boolean
+                description: 'Whether to install the packages that preflight misses on a new host, with apt-get, dnf or zypper.
+                  Nothing is upgraded or removed, and the packages stay when the host is released. Default: no, but the command
+                  line asks on a terminal.'
               env:
                 additionalProperties:
                   maxLength: 4096

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import (
@@ -155,6 +156,9 @@ class _CountedHost:
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         name = f"{self._name}: run {job.step} #{attempt}"
         return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence))
+
+    async def install(self, installation: Installation) -> JobResult:
+        return await self._effects.change(f"{self._name}: install packages", lambda: self._inner.install(installation))
 
     async def announce(self, fence: Fence) -> None:
         await self._effects.change(f"{self._name}: announce", lambda: self._inner.announce(fence))

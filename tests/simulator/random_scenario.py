@@ -26,7 +26,8 @@ def run(seed: int, *, upgrade: bool = False) -> tuple[Outcome, Counter[str]]:
     workers = rng.randrange(4)
     plan = schedule(seed, FAULT_WINDOW, rng.randrange(1, 9))
     balancer = rng.choice(("Auto", "haproxy"))  # Auto is lvscare here: the machines have IPVS
-    spec = specs.spec(control_planes, workers, endpoint={"loadBalancer": balancer})
+    minimal = seed % 7 == 6  # without `rng`, so that the other seeds keep their scenarios
+    spec = specs.spec(control_planes, workers, endpoint={"loadBalancer": balancer}, installPackages=minimal or None)
     after = upgrades.drawn(seed, spec)
     outcome = Outcome(seed)
     counts: Counter[str] = Counter()
@@ -35,6 +36,8 @@ def run(seed: int, *, upgrade: bool = False) -> tuple[Outcome, Counter[str]]:
         sim = Simulation(seed, spec)
         sim.on_report = lambda report: invariants.check(sim, report)
         sim.model.note(f"{control_planes} masters, {workers} workers; " + "; ".join(map(str, plan)))
+        for machine in list(sim.model.machines.values())[::2] if minimal else ():
+            machine.hardware.tools_missing = frozenset({"tar"})
         try:
             sim.start()
             if upgrade:

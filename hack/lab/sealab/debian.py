@@ -59,6 +59,11 @@ def installed(packages: Sequence[str]) -> Path:
     return _cached("installed", packages, _extract)
 
 
+def repository(packages: Sequence[str]) -> Path:
+    """Returns a flat repository for apt with exactly these packages. It is not signed."""
+    return _cached("repository", packages, _index)
+
+
 def foreign(packages: Sequence[str], arch: str) -> Path:
     """Returns the same as `installed` for another architecture, in the versions that Debian has on first use."""
     return _cached(arch, packages, lambda pinned, target: _extract(pinned, target, f"--architectures={arch}"))
@@ -117,6 +122,18 @@ def _unpack(pinned: dict[str, str], target: Path) -> None:
         _run(["apt-get", "-qq", "download", *names], cwd=Path(downloads))
         for deb in sorted(Path(downloads).glob("*.deb")):
             _run(["dpkg-deb", "-x", str(deb), str(target)])
+
+
+def _index(pinned: dict[str, str], target: Path) -> None:
+    target.mkdir()
+    shutil.chown(target, "_apt")
+    _run(["apt-get", "-qq", "download", *(f"{name}={version}" for name, version in pinned.items())], cwd=target)
+    entries = []
+    for deb in sorted(target.glob("*.deb")):
+        fields = subprocess.run(["dpkg-deb", "-f", deb], check=True, capture_output=True, text=True).stdout
+        content = deb.read_bytes()
+        entries.append(f"{fields}Filename: ./{deb.name}\nSize: {len(content)}\nSHA256: {hashlib.sha256(content).hexdigest()}\n")
+    (target / "Packages").write_text("\n".join(entries))
 
 
 def _extract(pinned: dict[str, str], target: Path, *options: str) -> None:

@@ -97,6 +97,10 @@ class SealClusterSpec(ApiModel):
     ssh: SSHSettings = SSHSettings()
     """How SealCluster connects to the hosts."""
 
+    install_packages: Flag | None = None
+    """Whether to install the packages that preflight misses on a new host, with apt-get, dnf or zypper. Nothing is upgraded or removed, and the
+    packages stay when the host is released. Default: no, but the command line asks on a terminal."""
+
     env: Env = Field(default={})
     """Environment variables for image templates and scripts on every host. They override the images' variables. The env of a host overrides
     them."""

@@ -134,6 +134,9 @@ class ClusterOptions:
         list[str] | None, typer.Option("-e", "--env", metavar="NAME=VALUE", help="Variable for templates and scripts. Repeatable.")
     ] = None
     strict_host_keys: Annotated[bool, typer.Option("--strict-host-keys", help="Refuse host keys that --known-hosts does not list.")] = False
+    install_packages: Annotated[
+        bool, typer.Option("--install-packages", help="Install packages that new hosts lack. Upgrades nothing.")
+    ] = False
     bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host.")] = None
     network: Annotated[
         Network | None,

@@ -12,6 +12,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
+from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
 from sealcluster.cli.output.report_changes import last_output
@@ -163,6 +164,9 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     history = History(records.status())
     try:
         report = _run_engine(context, records, cluster, wait, history)
+        if not report.ready and wants_packages(report.view):  # the answer holds for this command only
+            allowed = cluster.model_copy(update={"spec": cluster.spec.model_copy(update={"install_packages": True})})
+            report = _run_engine(context, records, allowed, wait, history)
     except KeyboardInterrupt:
         print_message("interrupted; jobs that already run on hosts continue to their end", "run the same command again to resume")
         raise typer.Exit(errors.INTERRUPTED) from None

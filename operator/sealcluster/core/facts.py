@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.generation import Generation
+from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe
 
 
@@ -180,8 +181,19 @@ class HostFacts:
     """True if the kernel supports IPVS."""
     modules_missing: frozenset[str] = frozenset()
     tools_missing: frozenset[str] = frozenset()
+    read_only: frozenset[str] = frozenset()
+    """Those of the requested directories that cannot be written or created."""
+    asked: Needs = field(default_factory=Needs)
+    """The `FactsQuery.needs` that these facts answer."""
+    distribution: tuple[str, ...] = ()
+    """ID and ID_LIKE of os-release: ``rocky``, ``rhel``, ``fedora``."""
+    kernel: str = ""
+    """Release of the kernel that runs."""
+    cgroup_controllers: frozenset[str] = frozenset()
+    """Those that are enabled; empty: unknown."""
+    namespaces_missing: tuple[str, ...] = ()
     disks: Mapping[str, Disk] = field(default_factory=dict)
-    """By path: ``/``, ``/var/lib``."""
+    """By path: ``/``, ``/var/lib``. For preflight also ``/var/lib/kubelet`` and ``/var/lib/containerd``, if they are on other file systems."""
     addresses: frozenset[str] = frozenset()
     ipv6_beside: Mapping[str, str] = field(default_factory=dict)
     """By IPv4 address: a permanent IPv6 address of the same interface."""
@@ -190,6 +202,8 @@ class HostFacts:
     ipv6_default_route: bool = False
     routes: tuple[str, ...] = ()
     """Destinations in CIDR notation, of all routing tables, without default routes."""
+    default_routes: tuple[str, ...] | None = None
+    """The IPv4 routes that `routes` leaves out: ``0.0.0.0/0``, or parts of it. None: unknown."""
     swap_mib: int = 0
     noexec: tuple[str, ...] = ()
     """Directories for the cluster's programs that are on a file system mounted with noexec."""

@@ -11,9 +11,10 @@ from pathlib import Path
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
-from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TransientError
+from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
 from sealcluster.core.ops import OWN_FAILURE, PIECE, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
@@ -22,6 +23,8 @@ from sealcluster.engine.observer import Observer
 from sealcluster.engine.state_store import StateStore
 
 SENDS_PER_HOST = 2
+HOPELESS = 65
+"""Exit code of an installation of packages that another attempt will not mend."""
 FENCE = "fence"
 """Journal step that only shows a host our fencing number."""
 
@@ -116,6 +119,19 @@ class Executor:
         if _journal_and_jobs(now) != _journal_and_jobs(seen):
             raise StateConflict(f"taking {host} over: an earlier operator has changed it meanwhile; it is observed again")
         self._held.add(host)
+
+    async def install(self, host: str, installation: Installation) -> None:
+        """Install packages on a host that is not claimed yet. It has neither a journal nor a fence, and doing it twice does no harm."""
+        result = await self._observer.port(host).install(installation)
+        if result.rc == 0:
+            return
+        packages = " ".join(installation.packages)
+        kind = TerminalError if result.rc == HOPELESS else TransientError
+        raise kind(
+            f"installing {packages} on {host}: {decisive_line(result.log)[:300] or f'exit code {result.rc}'}",
+            reason=Reason.HOST_CHANGE_FAILED, host=host, step="install-packages", exit_code=result.rc, output=result.log,
+            remedy=f"check the host's package repositories, or run this there yourself: {installation.manager} install {packages}",
+        )  # fmt: skip
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
         """Send parts and blobs to the host's store."""

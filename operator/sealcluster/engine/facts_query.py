@@ -8,6 +8,7 @@ from sealcluster.api import Host, Reboot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.key_files import SIGNING_FILES
+from sealcluster.core.needs import USUAL, Needs, needs_of
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from sealcluster.engine.knowledge import Knowledge
@@ -40,6 +41,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         network=network,
         ports=ports,
         preflight=checked,
+        needs=Needs() if touched else needs_of(tuple(image for images in known.images.values() for image in images)) - USUAL,
         ssh_address=host.spec is not None and host.spec.by_name,
         reboot=known.desired.spec.rollout.reboot is Reboot.IF_REQUIRED,
     )

@@ -10,9 +10,10 @@ from pathlib import Path
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, Progress
-from sealcluster.host import transfer
+from sealcluster.host import packages, transfer
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
 from sealcluster.host.look import look_script, parse_look
@@ -103,6 +104,10 @@ class SshHost:
         if output.stdout:
             take(output.stdout.decode(errors="backslashreplace"))
         return output.rc
+
+    async def install(self, installation: Installation) -> JobResult:
+        """Install packages on a host that belongs to no cluster."""
+        return await packages.install(self._connection, self._layout, installation)
 
     async def announce(self, fence: Fence) -> None:
         """Show a host of this cluster a generation of the records."""

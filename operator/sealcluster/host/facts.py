@@ -8,6 +8,7 @@ import re
 
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
+from sealcluster.core.needs import USUAL, USUAL_COMMANDS
 from sealcluster.core.ops import Value
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host import host_records, linux
@@ -16,11 +17,7 @@ from sealcluster.host.network_probe import parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
 
-TOOLS = (
-    "awk bash base64 chmod cmp conntrack cp cut df find flock grep gzip head ip iptables kill ln losetup mkdir mkfifo modprobe mount"
-    " mv nproc nsenter readlink rm sed setsid sha256sum sleep sync systemctl systemd-run tail tar tr umount uname xargs"
-)
-"""Commands that our scripts and kubeadm's preflight checks need on every host."""
+TOOLS = USUAL_COMMANDS
 
 _NOT_IN_IDS = re.compile(r"[^0-9A-Za-z-]")
 """Characters to replace in machine and boot ids. These ids appear in commands that users paste into a shell."""
@@ -31,11 +28,10 @@ MAX_LINE = 300
 MAX_LEFTOVERS = 100
 """Upper limits (characters, entries) for values that a host reports. They end up in status and messages, and a host must not inflate those."""
 
-MODULES = "overlay br_netfilter nf_conntrack"
-
 
 def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
     """The script that gathers the facts for `query`."""
+    needs = USUAL | query.needs
     values: dict[str, Value] = {
         "R": layout.prefix,
         "N": nonce,
@@ -45,8 +41,9 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "PROBE": [*(f"{address} {port}" for address, port in query.probe), *(" ".join(map(str, balancer)) for balancer in query.balancers)],
         "NETWORK": probe_lines(query.network),
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
-        "TOOLS": TOOLS,
-        "MODULES": MODULES,
+        "TOOLS": " ".join(sorted(needs.commands)),
+        "MODULES": " ".join(sorted(needs.modules)),
+        "WRITABLE": " ".join(sorted(needs.paths)),
         "WANT_ADDRESS": query.ssh_address,
         "WANT_ETCD": query.etcd,
         "WANT_CERTS": query.certificates,
@@ -75,6 +72,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
     replies = [line.split() for line in lines("answers")]
     answers, refused = (frozenset((f[0], linux.integer(f[1])) for f in replies if len(f) == words) for words in (2, 3))
     addresses = linux.addresses(lines("addresses"))
+    needs = USUAL | query.needs
     return HostFacts(
         machine_id=_NOT_IN_IDS.sub("_", word("machine-id")),
         hostname=word("hostname", MAX_NAME),
@@ -86,14 +84,21 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         cgroup=2 if "cgroup2" in raw else 1,
         systemd=linux.systemd_version(texts.get("systemd", "")),
         ipvs="ipvs" in raw,
-        modules_missing=frozenset(lines("modules")),
-        tools_missing=frozenset(lines("tools")),
-        disks=linux.disks(lines("disks")),
+        modules_missing=needs.modules.intersection(lines("modules")),
+        tools_missing=needs.commands.intersection(lines("tools")),
+        read_only=needs.paths.intersection(lines("read-only")),
+        asked=query.needs,
+        distribution=linux.distribution(lines("os-release")),
+        kernel=word("kernel"),
+        cgroup_controllers=linux.cgroup_controllers(lines("controllers")),
+        namespaces_missing=tuple(word("namespaces").split()),
+        disks=linux.disks(lines("disks")) | linux.data_disks(lines("data-disks")),
         addresses=addresses,
         ipv6_beside=linux.ipv6_beside(lines("addresses")),
         ssh_address=next((found for found in lines("own-addresses") if found in addresses and ":" not in found), ""),
         ipv6_default_route=any(line.startswith("default ") for line in lines("routes-ipv6")),
         routes=linux.routes(lines("routes"), [*lines("route-tables"), *lines("routes-ipv6")]),
+        default_routes=linux.default_routes(lines("routes"), lines("route-tables")),
         swap_mib=linux.integer(texts.get("swap", "")) // 1024,
         noexec=tuple(printable(line, MAX_LINE) for line in lines("noexec")[:MAX_LEFTOVERS]),
         occupied=tuple(printable(line, MAX_LINE) for line in lines("occupied")[:MAX_LEFTOVERS]),

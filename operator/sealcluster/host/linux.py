@@ -6,6 +6,7 @@ A host can send anything, so numbers are limited: `str.isdigit` accepts superscr
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections.abc import Sequence
 
 from sealcluster.core.facts import Disk
@@ -51,6 +52,24 @@ def disks(lines: list[str]) -> dict[str, Disk]:
     rows = [line.split() for line in lines if line.split()[1:2] and number(line.split()[1]) is not None]
     found = zip(("/", "/var/lib"), rows, strict=False)
     return {path: Disk(integer(row[1]) // 1024, integer(row[3]) // 1024) for path, row in found if len(row) > 3}
+
+
+def data_disks(lines: list[str]) -> dict[str, Disk]:
+    """Parse lines of a directory and its line of ``df -P -k``."""
+    rows = [row for row in map(str.split, lines) if len(row) > 4 and row[0] in ("/var/lib/kubelet", "/var/lib/containerd")]
+    return {row[0]: Disk(integer(row[2]) // 1024, integer(row[4]) // 1024) for row in rows}
+
+
+def distribution(lines: list[str]) -> tuple[str, ...]:
+    """Parse ID, then ID_LIKE of os-release."""
+    values = {name: value for name, _, value in (line.partition("=") for line in lines)}
+    return tuple(re.findall(r"[a-z0-9._-]{1,32}", f"{values.get('ID', '')} {values.get('ID_LIKE', '')}".lower())[:8])
+
+
+def cgroup_controllers(lines: list[str]) -> frozenset[str]:
+    """Parse the names of controllers. Version 1 calls ``io`` by another name, and images need only one of them."""
+    names = " ".join(lines).split()[:64]
+    return frozenset("io" if name == "blkio" else name[:32] for name in names)
 
 
 def addresses(lines: list[str]) -> frozenset[str]:
@@ -114,6 +133,16 @@ def routes(main: list[str], tables: Sequence[str] = ()) -> tuple[str, ...]:
     networks = (*map(_network, main), *map(_network_of_table, tables))
     sites = (n for n in networks if n and n.prefixlen >= LARGEST_NETWORK and not (n.version == 6 and n.is_link_local))
     return tuple(dict.fromkeys(map(str, sites)))
+
+
+def default_routes(main: list[str], tables: Sequence[str]) -> tuple[str, ...] | None:
+    """Return the IPv4 routes that `routes` leaves out. None if not even the heading of /proc/net/route could be read."""
+    if not main:
+        return None
+    usable = [line for line in main if not line.startswith("*")]  # routes that only refuse or drop have no interface
+    others = [line.replace("default", "0.0.0.0/0", 1) for line in tables]
+    networks = (*map(_network, usable), *map(_network_of_table, others))
+    return tuple(dict.fromkeys(str(n) for n in networks if n is not None and n.version == 4 and n.prefixlen < LARGEST_NETWORK))
 
 
 def dns_before_hosts_file(sources: str) -> bool:

@@ -34,6 +34,7 @@ from sealcluster.rules.etcd_restore import before_restore
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight import CLUSTER, preflight
+from sealcluster.rules.preflight_packages import being_prepared
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
 
@@ -294,7 +295,8 @@ def _joining(view: ClusterView) -> list[HostView]:
     waiting = [h for h in view.desired if not view.joined(h) and not view.failing(h)]
     if all(ours(view, h) for h in waiting):
         return waiting
-    unfit = {c.host for c in preflight(view) if c.blocks and c.scope != CLUSTER}
+    checks = preflight(view)
+    unfit = {c.host for c in checks if c.blocks and c.scope != CLUSTER} - being_prepared(view, checks)
     return [h for h in waiting if ours(view, h) or h.name not in unfit]
 
 

@@ -12,6 +12,7 @@ from sealcluster.api.status import HostState
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.facts import HostFacts, Snapshot
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
@@ -24,6 +25,10 @@ class Executor(Protocol):
 
     async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
         """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines."""
+        ...
+
+    async def install(self, host: str, installation: Installation) -> None:
+        """Install packages on a host that is not claimed yet. A failure raises a SealError with the package manager's last lines."""
         ...
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:

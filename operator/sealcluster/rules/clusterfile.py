@@ -24,6 +24,7 @@ def clusterfile(view: ClusterView, *, ready: bool) -> str | None:
     types = {i.name: i.type for i in view.any_images}
     # The hardened defaults need files and approvals that sealos does not provide. A SealCluster that is converted from the file gets them anyway.
     inputs = replace(cluster_inputs(view), hardened=False, audit=image_has_audit_policy(view))
+    first = replace(node_inputs(view, view.control_plane[0]), pin_name=False)
     common = view.spec.ssh
     return render_clusterfile(
         ClusterfileInputs(
@@ -49,7 +50,7 @@ def clusterfile(view: ClusterView, *, ready: bool) -> str | None:
                 for c in view.spec.configs
                 if c.data is not None
             ),
-            documents=(*init_documents(inputs, node_inputs(view, view.control_plane[0])), join_template(inputs)),
+            documents=(*init_documents(inputs, first), join_template(inputs)),
             ready=ready,
         )
     )

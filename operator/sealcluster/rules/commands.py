@@ -1,46 +1,93 @@
-"""The commands that a host must have, and the packages that have them. Pure."""
+"""The commands and kernel modules that a host must have, and the packages that have them. Pure."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.needs import COMMANDS, NAME, declared
 
-LABEL = "sealcluster.io/commands"
+LABEL = COMMANDS
 """Label of an image: the commands that its scripts need and do not bring, separated by spaces."""
 
 OURS = frozenset(("bash", "tar", "gzip", "sha256sum", "flock", "awk", "sed", "grep", "find", "xargs", "cmp"))
 """Needed whatever the image is."""
 
+APT, DNF, ZYPPER = MANAGERS = ("apt-get", "dnf", "zypper")
+
+ON_REQUEST = "(SealCluster does it with spec.installPackages: true, or `run --install-packages`)"
+
+_MANAGER_OF = {"debian": APT, "ubuntu": APT, "rhel": DNF, "fedora": DNF, "centos": DNF, "suse": ZYPPER, "opensuse": ZYPPER, "sles": ZYPPER}
+
 _PACKAGES = {
-    "awk": ("gawk", "gawk"),
-    "cmp": ("diffutils", "diffutils"),
-    "conntrack": ("conntrack", "conntrack-tools"),
-    "cp": ("coreutils", "coreutils"),
-    "find": ("findutils", "findutils"),
-    "flock": ("util-linux", "util-linux"),
-    "ip": ("iproute2", "iproute"),
-    "iptables": ("iptables", "iptables-nft"),
-    "losetup": ("mount", "util-linux"),
-    "modprobe": ("kmod", "kmod"),
-    "mount": ("mount", "util-linux"),
-    "nsenter": ("util-linux", "util-linux"),
-    "sha256sum": ("coreutils", "coreutils"),
-    "xargs": ("findutils", "findutils"),
+    "awk": ("gawk", "gawk", "gawk"),
+    "cmp": ("diffutils", "diffutils", "diffutils"),
+    "conntrack": ("conntrack", "conntrack-tools", "conntrack-tools"),
+    "cp": ("coreutils", "coreutils", "coreutils"),
+    "find": ("findutils", "findutils", "findutils"),
+    "flock": ("util-linux", "util-linux", "util-linux"),
+    "ip": ("iproute2", "iproute", "iproute2"),
+    "iptables": ("iptables", "iptables-nft", "iptables"),
+    "iscsiadm": ("open-iscsi", "iscsi-initiator-utils", "open-iscsi"),
+    "losetup": ("mount", "util-linux", "util-linux"),
+    "modprobe": ("kmod", "kmod", "kmod"),
+    "mount": ("mount", "util-linux", "util-linux"),
+    "mount.nfs": ("nfs-common", "nfs-utils", "nfs-client"),
+    "nft": ("nftables", "nftables", "nftables"),
+    "nsenter": ("util-linux", "util-linux", "util-linux"),
+    "sha256sum": ("coreutils", "coreutils", "coreutils"),
+    "xargs": ("findutils", "findutils", "findutils"),
 }
-"""Of Debian and of Red Hat, unless both are named like the command."""
+"""In the order of `MANAGERS`, unless all are named like the command."""
 
 
 def needed_commands(images: Sequence[ImageInfo]) -> frozenset[str]:
     """What our scripts and those of these images need. kubeadm has a check of its own."""
-    return OURS.union(*(image.labels.get(LABEL, "").split() for image in images))
+    return OURS | declared(images, COMMANDS)
 
 
-def how_to_install(commands: Iterable[str]) -> str:
+def package_manager(facts: HostFacts) -> str:
+    """Return the package manager of the host's distribution; empty for a distribution that we do not know."""
+    return next((_MANAGER_OF[name] for name in facts.distribution if name in _MANAGER_OF), "")
+
+
+def packages_of(commands: Iterable[str], manager: str) -> list[str]:
+    """Return the packages that have these commands, sorted."""
+    column = MANAGERS.index(manager)
+    return sorted({_PACKAGES[command][column] if command in _PACKAGES else command for command in commands})
+
+
+def module_package(facts: HostFacts) -> str:
+    """Return the package with further modules for the kernel that runs; empty if the distribution has none that can be added."""
+    if not NAME.fullmatch(facts.kernel):
+        return ""
+    if "ubuntu" in facts.distribution:
+        return f"linux-modules-extra-{facts.kernel}"
+    return f"kernel-modules-extra-{facts.kernel}" if package_manager(facts) == DNF else ""
+
+
+def how_to_install(commands: Sequence[str], facts: HostFacts) -> str:
     """The remedy for a host that lacks these commands."""
-    packages = [_PACKAGES.get(command, (command, command)) for command in commands]
     remedy = "install them with the distribution's package manager"
-    if not packages:
+    if not commands:
         return remedy
-    debian, red_hat = (" ".join(sorted({pair[column] for pair in packages})) for column in (0, 1))
+    if manager := package_manager(facts):
+        return f"{remedy}: {manager} install {' '.join(packages_of(commands, manager))} {ON_REQUEST}"
+    debian, red_hat = (" ".join(packages_of(commands, manager)) for manager in (APT, DNF))
     return f"{remedy}: apt-get install {debian} (Debian, Ubuntu), or dnf install {red_hat} (Red Hat)"
+
+
+def how_to_get_modules(facts: HostFacts, *, needed: bool) -> str:
+    """Return the remedy for a host that lacks kernel modules. Only modules that are `needed` are installed on request."""
+    manager = package_manager(facts)
+    if package := module_package(facts):
+        remedy = f"install the kernel's module package: {manager} install {package}"
+        return f"{remedy} {ON_REQUEST}" if needed else remedy
+    if manager == ZYPPER:
+        return "replace kernel-default-base by the full kernel (zypper install kernel-default), and reboot"
+    if manager == APT:
+        return (
+            f"boot the distribution's full kernel (apt-get install linux-image-{facts.arch}). In a container, load the modules on its host"
+        )
+    return "install the kernel's module package"

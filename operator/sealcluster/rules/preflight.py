@@ -18,17 +18,19 @@ from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT
+from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
-from sealcluster.render.kubeadm.documents import parse_documents
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
 from sealcluster.rules.commands import how_to_install, needed_commands
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
+from sealcluster.rules.preflight_disk import MIN_FREE_MIB, check_disks, image_kubelet
 from sealcluster.rules.preflight_needs import LATER_NEEDS
+from sealcluster.rules.preflight_system import SYSTEM_CHECKS
 
-__all__ = ["CLUSTER", "ERROR", "HOST", "WARNING", "Check"]
+__all__ = ["CLUSTER", "ERROR", "HOST", "MIN_FREE_MIB", "WARNING", "Check"]
 
 KUBELET_PORT = 10250
 CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
@@ -36,7 +38,9 @@ CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
 WORKER_PORTS = (KUBELET_PORT,)
 MIN_CPUS = {True: 2, False: 1}
 MIN_MEMORY_MIB = {True: 1700, False: 900}
-MIN_FREE_MIB = 2048
+MAX_BEHIND_SIGNER = 300.0 - MAX_SKEW
+"""Seconds by which the hosts' median may be behind the clock that signs. Certificates are valid from five minutes before their signing."""
+SIGNER = "the computer that runs SealCluster"
 ETCD_PORTS = (2379, 2380)
 CGROUP_V2_SINCE = 35
 """Kubernetes minor from which kubelet refuses cgroup v1, unless its configuration has ``failCgroupV1: false``."""
@@ -50,6 +54,11 @@ def preflight(view: ClusterView) -> tuple[Check, ...]:
         for check in _HOST_CHECKS:
             results.extend(check(view, host, facts))
     return tuple(results)
+
+
+def checks_of(view: ClusterView, host: HostView) -> list[Check]:
+    """Return the results for one host, without the checks that compare hosts."""
+    return [result for check in _HOST_CHECKS for result in check(view, host, host.facts)] if host.facts is not None else []
 
 
 def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
@@ -89,7 +98,7 @@ def _across(view: ClusterView, seen: Observed) -> Iterator[Check]:
         lambda f: f.machine_id,
         "machines cloned from one image share it: rm /etc/machine-id && systemd-machine-id-setup, then reboot",
     )
-    yield from _clocks(seen)
+    yield from _clocks(view, seen)
     if len(view.control_plane) % 2 == 0:
         yield Check(
             "", "control-plane-odd", ok=False, level=WARNING, scope=CLUSTER, value=str(len(view.control_plane)), limit="odd",
@@ -115,10 +124,20 @@ def _duplicates(seen: Observed, what: str, reason: Reason, key: Callable[[HostFa
         )
 
 
-def _clocks(seen: Observed) -> Iterator[Check]:
+def _clocks(view: ClusterView, seen: Observed) -> Iterator[Check]:
+    """Compare each host with the median, and that with our own clock. Fewer than three hosts have no majority, so our clock decides."""
     if not seen:
         return
     middle = statistics.median(f.skew for _, f in seen) if len(seen) > 2 else 0.0
+    reference = "the others" if len(seen) > 2 else SIGNER
+    if abs(middle) > MAX_SKEW:
+        invalid = middle < -MAX_BEHIND_SIGNER and not view.initialized  # a running cluster only holds the signing back
+        yield Check(
+            "", "clock-signer", ok=False, reason=Reason.CLOCK_SKEW, level=ERROR if invalid else WARNING, scope=CLUSTER,
+            value=f"{middle:+.0f} s", limit=f"{MAX_SKEW:.0f} s",
+            message=f"the hosts' clocks are {abs(middle):.0f} s {'ahead of' if middle > 0 else 'behind'} {SIGNER} and signs their certificates",
+            remedy="run a time service (chrony, systemd-timesyncd) on the hosts and on that computer",
+        )  # fmt: skip
     for host, facts in seen:
         off = facts.skew - middle
         yield Check(
@@ -128,7 +147,7 @@ def _clocks(seen: Observed) -> Iterator[Check]:
             reason=Reason.CLOCK_SKEW,
             value=f"{round(off, 1) + 0.0:+.1f} s",
             limit=f"{MAX_SKEW:.0f} s",
-            message=f"clock is {abs(off):.0f} s {'ahead of' if off > 0 else 'behind'} the others",
+            message=f"clock is {abs(off):.0f} s {'ahead of' if off > 0 else 'behind'} {reference}",
             remedy="run a time service (chrony, systemd-timesyncd) on the host",
         )
 
@@ -186,11 +205,7 @@ def _system(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Che
     missing = sorted(facts.tools_missing & needed_commands(view.desired_images(host))) if facts.tools_missing else []
     yield Check(
         host.name, "tools", ok=not missing, value=" ".join(missing), message=f"commands are missing: {', '.join(missing)}",
-        remedy=how_to_install(missing),
-    )  # fmt: skip
-    yield Check(
-        host.name, "kernel-modules", ok=not facts.modules_missing, level=WARNING, value=" ".join(sorted(facts.modules_missing)),
-        message=f"kernel modules not found: {', '.join(sorted(facts.modules_missing))}", remedy="install the kernel's module package",
+        remedy=how_to_install(missing, facts),
     )  # fmt: skip
 
 
@@ -209,14 +224,8 @@ def check_cgroups(view: ClusterView, host: HostView, facts: HostFacts) -> Iterat
 
 def _cgroup_v1_allowed(view: ClusterView) -> bool:
     """kubelet's setting by the spec, else by the image."""
-    image = _image_setting(view.rootfs.small_files.get(KUBEADM_FILE, "")) if view.rootfs is not None else None
-    return view.spec.kubeadm.kubelet.get("failCgroupV1", image) is False
-
-
-@lru_cache(16)
-def _image_setting(documents: str) -> object:
-    """Cached: the same for all hosts."""
-    return parse_documents(documents, KUBEADM_FILE).kubelet.get("failCgroupV1")
+    image = image_kubelet(view.rootfs.small_files.get(KUBEADM_FILE, "")) if view.rootfs is not None else {}
+    return view.spec.kubeadm.kubelet.get("failCgroupV1", image.get("failCgroupV1")) is False
 
 
 def _resources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -229,14 +238,8 @@ def _resources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[
         host.name, "memory", ok=facts.memory_mib >= memory, value=f"{facts.memory_mib} MiB", limit=f"{memory} MiB",
         message=f"{facts.memory_mib} MiB of memory, {memory} needed", remedy="give the machine more memory",
     )  # fmt: skip
-    if not _fresh(view, host, facts):
-        return
-    for path, disk in sorted(facts.disks.items()):
-        if path == "/var/lib":
-            yield Check(
-                host.name, "disk", ok=disk.free >= MIN_FREE_MIB, reason=Reason.DISK_FULL, value=f"{disk.free} MiB", limit=f"{MIN_FREE_MIB} MiB",
-                message=f"{disk.free} MiB free below {path}, {MIN_FREE_MIB} needed", remedy=f"free or add disk space below {path}",
-            )  # fmt: skip
+    if _fresh(view, host, facts):
+        yield from check_disks(view, host, facts)
 
 
 def _leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -265,8 +268,11 @@ def _network(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Ch
     )  # fmt: skip
     if not _fresh(view, host, facts):
         return
+    # A host without a default route needs one for exactly the Services.
+    for_services = str(view.spec.network.service_subnet) if _lacks_default_route(view, facts) else ""
+    routes = [route for route in facts.routes if route != for_services]
     for label, subnet in view.spec.network.subnets.items():
-        clash = next((r for r in (*facts.routes, *sorted(facts.addresses)) if _overlap(r, subnet)), None)
+        clash = next((r for r in (*routes, *sorted(facts.addresses)) if _overlap(r, subnet)), None)
         kind = "the address" if clash in facts.addresses else "a route to"
         yield Check(
             host.name, f"{label.lower()}-routes", ok=clash is None, value=clash or "",
@@ -280,6 +286,26 @@ def _network(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Ch
             message=f"the host's DNS resolver {resolver} is inside spec.network.{label} {subnet}, so pods may not reach it",
             remedy="use another resolver on the host" if view.initialized else f"choose another spec.network.{label}, or another resolver",
         )  # fmt: skip
+
+
+def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:
+    subnet = str(view.spec.network.service_subnet)
+    return facts.default_routes is not None and not any(_overlap(route, subnet) for route in facts.default_routes)
+
+
+def _service_route(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Without a route, the kernel refuses a connection before kube-proxy's rules see it. In IPVS mode, the host has the addresses itself."""
+    subnet = str(view.spec.network.service_subnet)
+    if not _lacks_default_route(view, facts) or subnet in facts.routes:
+        return
+    if view.spec.network.proxy_mode is ProxyMode.IPVS or _proxies_use_ipvs(view):
+        return
+    needed = any(image.labels.get(SERVICE_ROUTE) == "true" for image in view.desired_images(host))
+    yield Check(
+        host.name, "service-route", ok=False, level=ERROR if needed else WARNING, value="none", limit=subnet,
+        message=f"the host has no route to the Services ({subnet}), so pods in its network, such as the pod network's, cannot reach the API",
+        remedy=f"add a default route, or one for the Services (ip route add {subnet} dev INTERFACE), also in the host's network configuration",
+    )  # fmt: skip
 
 
 def _control_plane_address(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -374,10 +400,12 @@ _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]
     _name,
     _arch,
     _system,
+    *SYSTEM_CHECKS,
     check_cgroups,
     _resources,
     _leftovers,
     _network,
+    _service_route,
     _control_plane_address,
     _closed,
     _ipvs,

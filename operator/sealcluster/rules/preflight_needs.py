@@ -42,7 +42,7 @@ def _kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Itera
         yield Check(
             host.name, "kubeadm-tools", ok=False, level=ERROR if images else WARNING, value=" ".join(missing),
             message=f"{kubeadm} needs commands that are missing: {', '.join(missing)}",
-            remedy=how_to_install(missing),
+            remedy=how_to_install(missing, facts),
         )  # fmt: skip
 
 

@@ -7,6 +7,7 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+    hostname-override: m1
     image-service-endpoint: unix:///var/run/image-cri-shim.sock
     node-ip: 10.0.0.11
     v: '2'

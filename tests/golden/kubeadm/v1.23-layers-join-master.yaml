@@ -13,6 +13,7 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+    hostname-override: m2
     image-service-endpoint: unix:///var/run/image-cri-shim.sock
     node-ip: 10.0.0.12
     v: '2'

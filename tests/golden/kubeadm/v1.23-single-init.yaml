@@ -7,6 +7,7 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+    hostname-override: m1
     node-ip: 10.0.0.11
   name: m1
   taints: []

@@ -12,5 +12,6 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+    hostname-override: m2
     node-ip: 10.0.0.12
   name: m2

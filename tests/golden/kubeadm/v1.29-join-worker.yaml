@@ -8,5 +8,6 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+    hostname-override: w1
     node-ip: 10.0.0.21
   name: w1

@@ -12,6 +12,8 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+  - name: hostname-override
+    value: m2
   - name: node-ip
     value: 10.0.0.12
   name: m2

@@ -7,6 +7,8 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+  - name: hostname-override
+    value: m1
   - name: node-ip
     value: 10.0.0.11
   name: m1

@@ -8,6 +8,8 @@ nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   imagePullPolicy: Never
   kubeletExtraArgs:
+  - name: hostname-override
+    value: w1
   - name: node-ip
     value: 10.0.0.21
   name: w1

@@ -123,6 +123,7 @@ def test_everything_else_can_be_changed(seal_plane: Plane) -> None:
     send(seal_plane, "POST", COLLECTION, manifest(name="living"))
     change = {
         "paused": True,
+        "installPackages": True,
         "deletionPolicy": "Reset",
         "hosts": [
             {"name": "m2", "address": "10.0.0.9", "roles": ["control-plane", "registry"], "labels": {"a": "b"}, "taints": []},

@@ -145,6 +145,7 @@ SECTIONS: dict[str, st.SearchStrategy[Any]] = {
     ),
     "deletionPolicy": some("Retain", "Reset", "retain"),
     "paused": FLAGS,
+    "installPackages": FLAGS,
 }
 
 

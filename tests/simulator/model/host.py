@@ -12,6 +12,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import Outcome
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
@@ -198,6 +199,20 @@ class ModelHost:
         machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.model.now() + machine.skew), flushed=flushed)
         run.task = self.model.spawn(self._carry_out(machine, job, run), f"{machine.name}/{job.step}#{attempt}")
         return run
+
+    async def install(self, installation: Installation) -> JobResult:
+        """Install packages. Nothing comes of it if the machine goes down meanwhile."""
+        machine = await self._connect("connect")
+        if machine.owner is not None:
+            return JobResult(77, "the host belongs to a cluster by now")
+        self.model.note(f"{machine.name}: install {' '.join(installation.packages)}")
+        async with self._require_connection(machine, "installing packages"):
+            await asyncio.sleep(20 * machine.slow)
+        if not machine.hardware.repository or machine.files.full:
+            return JobResult(100, f"E: Unable to locate package {installation.packages[0]}")
+        machine.hardware.tools_missing -= installation.provides.commands
+        machine.hardware.modules_missing -= installation.provides.modules
+        return JobResult(0)
 
     async def announce(self, fence: Fence) -> None:
         """Show the machine a generation of the records."""

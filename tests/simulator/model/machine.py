@@ -74,6 +74,11 @@ class Hardware:
     ipvs: bool = True
     modules_missing: frozenset[str] = frozenset()
     tools_missing: frozenset[str] = frozenset()
+    read_only: frozenset[str] = frozenset()
+    distribution: tuple[str, ...] = ("debian",)
+    repository: bool = True
+    """False if its package repositories do not answer."""
+    default_routes: tuple[str, ...] = ("0.0.0.0/0",)
     disks: dict[str, Disk] = field(default_factory=lambda: {"/": Disk(100_000, 80_000), "/var/lib": Disk(100_000, 80_000)})
     routes: tuple[str, ...] = ()
     ipv6: str = ""

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
+from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
@@ -41,6 +42,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     now = model.now()
     rotate_kubelet_certificate(machine, model.machines.values(), now)
     hardware = machine.hardware
+    needs = USUAL | query.needs if query.preflight else Needs()
     since, bridge = machine.bridge
     files = machine.managed_files() | {
         path: ManagedFile("", machine.files.sha256(path)) for path in query.files if path not in machine.managed
@@ -56,8 +58,13 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         cgroup=hardware.cgroup,
         systemd=hardware.systemd,
         ipvs=hardware.ipvs,
-        modules_missing=hardware.modules_missing if query.preflight else frozenset(),
-        tools_missing=hardware.tools_missing if query.preflight else frozenset(),
+        modules_missing=hardware.modules_missing & needs.modules,
+        tools_missing=hardware.tools_missing & needs.commands,
+        read_only=hardware.read_only & needs.paths,
+        asked=query.needs,
+        distribution=hardware.distribution if query.preflight else (),
+        kernel="6.1.0-28" if query.preflight else "",
+        default_routes=hardware.default_routes if query.preflight else None,
         disks=machine.disks(),
         addresses=model.network.addresses_of(machine)
         | ({bridge} if since == (machine.boots, machine.era) else frozenset())

@@ -38,7 +38,7 @@ INPUTS = ClusterfileInputs(
     ),
     env={"registryPort": "5001", "disableApparmor": "true"},
     configs=(ClusterfileConfig("charts/calico.values.yaml", "a: 1\nb: 2\n", "registry.example/calico:v3.30.1", "merge"),),
-    documents=(*init_documents(KUBEADM, NodeInputs("m1", "10.0.0.11")), join_template(KUBEADM)),
+    documents=(*init_documents(KUBEADM, NodeInputs("m1", "10.0.0.11", pin_name=False)), join_template(KUBEADM)),
     created="2026-03-01T12:00:00Z",
     ready=True,
 )
@@ -107,7 +107,7 @@ def test_the_kubeadm_documents_read_back_render_the_same_again():
     spec = parse_clusterfile(render_clusterfile(INPUTS)).spec
     documents = KubeadmDocuments(**{name.replace("kubeProxy", "kube_proxy"): document for name, document in spec["kubeadm"].items()})
     again = cluster(34, user_documents=documents, extra_sans=tuple(spec["certificates"]["extraSANs"]))
-    node = NodeInputs("m1", "10.0.0.11")
+    node = NodeInputs("m1", "10.0.0.11", pin_name=False)
     assert sorted_sets(init_documents(again, node)) == sorted_sets(init_documents(KUBEADM, node))
     assert join_template(again) == join_template(KUBEADM)
 
@@ -120,7 +120,9 @@ def sorted_sets(documents):
 
 
 def test_only_what_differs_from_the_defaults_is_left_of_the_documents():
-    plain = replace(INPUTS, documents=(*init_documents(cluster(34), NodeInputs("m1", "10.0.0.11")), join_template(cluster(34))))
+    plain = replace(
+        INPUTS, documents=(*init_documents(cluster(34), NodeInputs("m1", "10.0.0.11", pin_name=False)), join_template(cluster(34)))
+    )
     spec = parse_clusterfile(render_clusterfile(plain)).spec
     assert "kubeadm" not in spec
     assert spec["network"] == {

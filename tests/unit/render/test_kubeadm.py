@@ -33,6 +33,15 @@ def test_golden(name, text):
     assert text == (GOLDEN / name).read_text()
 
 
+def test_the_kubelet_is_given_the_name_of_its_node_unless_the_user_names_it():
+    pinned = {"name": "hostname-override", "value": "m1"}
+    assert pinned in documents(cluster(34))["InitConfiguration"]["nodeRegistration"]["kubeletExtraArgs"]
+    assert pinned in joined(cluster(34), control_plane=False)["nodeRegistration"]["kubeletExtraArgs"]
+    assert "hostname-override" not in render_init(cluster(34), replace(NODE, pin_name=False))
+    own = KubeadmDocuments(init={"nodeRegistration": {"kubeletExtraArgs": {"hostname-override": "first"}}})
+    assert "value: first" in render_init(cluster(34, user_documents=own), NODE), "earlier releases accepted this for every host"
+
+
 def test_no_golden_file_is_left_over():
     assert {path.name for path in GOLDEN.iterdir()} == {name for name, _ in cases()}
 
@@ -161,7 +170,11 @@ def test_the_hosts_own_values_hold():
     assert init["localAPIEndpoint"] == {"advertiseAddress": "10.0.0.17", "bindPort": 6443}
     registration = init["nodeRegistration"]
     assert (registration["name"], registration["criSocket"]) == ("m7", "unix:///run/crio/crio.sock")
-    assert registration["kubeletExtraArgs"] == [{"name": "node-ip", "value": "10.0.0.17"}, {"name": "v", "value": "2"}]
+    assert registration["kubeletExtraArgs"] == [
+        {"name": "hostname-override", "value": registration["name"]},
+        {"name": "node-ip", "value": "10.0.0.17"},
+        {"name": "v", "value": "2"},
+    ]
 
 
 def test_an_external_balancer_on_another_port():

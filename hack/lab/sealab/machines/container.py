@@ -1,5 +1,6 @@
 """Machines that are containers: systemd as PID 1 under runc, as close to a separate computer as a container gets."""
 
+import gzip
 import ipaddress
 import json
 import os
@@ -54,6 +55,13 @@ _BUILT_IN_MODULES = {
     "ip_vs": "/proc/net/ip_vs",
 }
 """Modules that Kubernetes' install scripts load, and the file that exists if the running kernel has each built in."""
+
+_BUILT_IN_OPTIONS = {
+    "veth": "CONFIG_VETH",
+    "xt_comment": "CONFIG_NETFILTER_XT_MATCH_COMMENT",
+    "xt_conntrack": "CONFIG_NETFILTER_XT_MATCH_CONNTRACK",
+}
+"""Modules that preflight asks for and that no file shows, with their options in the kernel's configuration."""
 
 
 def create(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) -> None:
@@ -206,6 +214,15 @@ def _host_modules() -> Path | None:
     return folder if folder.is_dir() else None
 
 
+def _configured_modules() -> list[str]:
+    """Returns those of `_BUILT_IN_OPTIONS` that the kernel has built in; all if it does not tell, because no pod network works without them."""
+    config = Path("/proc/config.gz")
+    if not config.exists():
+        return list(_BUILT_IN_OPTIONS)
+    lines = gzip.decompress(config.read_bytes()).decode().splitlines()
+    return [name for name, option in _BUILT_IN_OPTIONS.items() if f"{option}=y" in lines]
+
+
 def _write_module_list(layout: Layout, machine: str) -> None:
     """Writes the list of built-in modules for modprobe(8), unless the host's folder is mounted there.
 
@@ -217,7 +234,7 @@ def _write_module_list(layout: Layout, machine: str) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     if _host_modules():
         return
-    present = [name for name, sign in _BUILT_IN_MODULES.items() if Path(sign).exists()]
+    present = [name for name, sign in _BUILT_IN_MODULES.items() if Path(sign).exists()] + _configured_modules()
     (folder / "modules.builtin").write_text("".join(f"kernel/{name}.ko\n" for name in present))
     (folder / "modules.order").touch()
     run("depmod", "--basedir", str(root), os.uname().release, lab=layout.lab)

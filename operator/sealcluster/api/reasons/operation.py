@@ -28,8 +28,8 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.HOST_CHANGE_FAILED: for_host(
         C.PREFLIGHT_PASSED,
         TRANSIENT,
-        "A step of SealCluster's own could not change the host, such as its records, the hostname, /etc/hosts, the firewall, its node address, or the files "
-        "of a worker's load balancer.",
+        "A step of SealCluster's own could not change the host, such as its records, missing packages, the hostname, /etc/hosts, the firewall, "
+        "its node address, or the files of a worker's load balancer.",
         "Check that the file or service that the message names can be changed on the host. SealCluster retries.",
     ),
     Reason.REGISTRY_FAILED: for_cluster(

@@ -144,7 +144,7 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.CLOCK_SKEW: for_host(
         C.PREFLIGHT_PASSED,
         TERMINAL,
-        "The host's clock differs too much from the clocks of the other hosts.",
+        "The host's clock differs too much from the clocks of the other hosts, or from that of the computer that runs SealCluster.",
         "Set the clock, and run a time service such as chrony.",
     ),
     Reason.DUPLICATE_HOSTNAME: for_cluster(

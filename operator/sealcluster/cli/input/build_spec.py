@@ -39,6 +39,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     masters, nodes = targets(options, "--masters"), targets(options, "--nodes")
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})) if before else _shared([*masters, *nodes]))
     spec["hosts"] = _hosts(options.name, masters, nodes, spec.get("hosts", []), spec["ssh"])
+    if options.install_packages:
+        spec["installPackages"] = True
     if options.env:
         add_variables(spec, options.env)
     known = spec.get("network", {})

@@ -10,6 +10,7 @@ from sealcluster.api.conditions import ConditionType
 from sealcluster.api.ssh import effective_ssh
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.input.pod_network import missing_network
+from sealcluster.cli.output.preflight_warnings import PreflightWarnings
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
 from sealcluster.engine import Report
@@ -44,11 +45,13 @@ class ReportChanges:
         self._step = ""
         self._noted_at = -math.inf
         self._warned = False
+        self._preflight = PreflightWarnings()
 
     def next(self, report: Report) -> list[Line]:
         """Returns the events since the last report."""
         return [
             *self._new_keys(report),
+            *(Line("problem", text, "yellow") for text in self._preflight.next(report.view)),
             *self._new_actions(report),
             *self._new_differences(report),
             *self._new_problems(report),

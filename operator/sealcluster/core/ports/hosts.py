@@ -11,6 +11,7 @@ from typing import Protocol
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.paths import ADDRESS_UNIT
@@ -97,6 +98,8 @@ class FactsQuery:
     """Also ask the operating system whether it needs a reboot. This can take a second."""
     preflight: bool = False
     """Also observe what only preflight needs: tools, kernel modules, routes and leftovers."""
+    needs: Needs = field(default_factory=Needs)
+    """What preflight asks for besides `core.needs.USUAL`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,6 +150,13 @@ class HostPort(Protocol):
         The same (step, digest, attempt) never starts twice. An exit code other than 0 is a result, not an error. Raises Fenced if the host has seen
         a higher fencing number, TerminalError HostOfAnotherCluster if the host belongs to another cluster, and TransientError if the connection is
         lost (the job continues) or a reboot interrupted the job.
+        """
+        ...
+
+    async def install(self, installation: Installation) -> JobResult:
+        """Install packages on a host that belongs to no cluster, without changing one that is installed.
+
+        An exit code other than 0 is a result, not an error; with 65, another attempt will not help.
         """
         ...
 

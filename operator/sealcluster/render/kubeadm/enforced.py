@@ -77,6 +77,9 @@ def _enforce_registration(
             raise FieldError(
                 f"{where}.kubeletExtraArgs.{flag['name']}", f"conflicts with the value for host {node.name}, {flags[flag['name']]}"
             )
+    # kubeadm pins the name only where it differs from the hostname, which DHCP or cloud-init may change at the next boot.
+    if node.pin_name and not any(flag["name"] == "hostname-override" for flag in own.get("kubeletExtraArgs", [])):
+        flags["hostname-override"] = node.name
     enforced["kubeletExtraArgs"] = [{"name": name, "value": value} for name, value in flags.items()]
     registration = merge(document.get("nodeRegistration", {}), enforced)
     _enforce_taints(registration, cluster, node, control_plane=control_plane)

@@ -103,6 +103,8 @@ class NodeInputs:
     """Taints in addition to those of the role. None: no taints at all (an empty list in spec.hosts)."""
     ipv6: str = ""
     """Second address of the Node, with dual stack."""
+    pin_name: bool = True
+    """False for documents that another tool applies: it names the Node itself."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
 # Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
-# Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
+# Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 section date
 date +%s.%N
 
@@ -263,6 +263,12 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	for tool in $TOOLS; do
 		command -v "$tool" >/dev/null 2>&1 || printf '%s\n' "$tool"
 	done
+	section os-release
+	grep -h -s -E '^ID(_LIKE)?=' "$R/etc/os-release" || grep -h -s -E '^ID(_LIKE)?=' "$R/usr/lib/os-release"
+	section kernel
+	release=$(uname -r)
+	printf '%s\n' "$release"
+	index=$R/lib/modules/$release/modules
 	section modules
 	for module in $MODULES; do
 		[ -d "$R/sys/module/$module" ] && continue
@@ -270,8 +276,35 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		overlay) grep -qw overlay "$R/proc/filesystems" && continue ;;
 		br_netfilter) [ -e "$R/proc/sys/net/bridge/bridge-nf-call-iptables" ] && continue ;;
 		nf_conntrack) [ -e "$R/proc/sys/net/netfilter/nf_conntrack_max" ] && continue ;;
+		# Without the index, as in a container, nothing tells whether any other module is built in or would be loaded on demand.
+		*) [ -e "$index.dep" ] || continue ;;
 		esac
-		modprobe -n -q "$module" 2>/dev/null || printf '%s\n' "$module"
+		if command -v modprobe >/dev/null 2>&1; then
+			modprobe -n -q "$module" 2>/dev/null
+		else
+			grep -q -s "/$(printf '%s' "$module" | tr _- ..)\\.ko" "$index.dep" "$index.builtin"
+		fi || printf '%s\n' "$module"
+	done
+	if [ -e "$R/sys/fs/cgroup/cgroup.controllers" ]; then
+		show controllers "$R/sys/fs/cgroup/cgroup.controllers"
+	else
+		section controllers
+		sed -n 's/^\([a-z_]*\)[[:space:]].*[[:space:]]1$/\1/p' "$R/proc/cgroups" 2>/dev/null
+	fi
+	section namespaces
+	for namespace in ipc mnt net pid uts; do
+		[ ! -d "$R/proc/self/ns" ] || [ -L "$R/proc/self/ns/$namespace" ] || printf '%s ' "$namespace"
+	done
+	section read-only
+	for directory in $WRITABLE; do
+		nearest=$R$directory
+		while [ -n "$nearest" ] && ! [ -e "$nearest" ]; do nearest=${nearest%/*}; done
+		[ -w "${nearest:-/}" ] || printf '%s\n' "$directory"
+	done
+	section data-disks
+	for directory in /var/lib/kubelet /var/lib/containerd; do
+		[ -d "$R$directory" ] && [ "$(stat -L -c %d "$R$directory")" != "$(stat -L -c %d "$R/var/lib")" ] || continue
+		printf '%s %s\n' "$directory" "$(df -P -k "$R$directory/" | tail -n 1)"
 	done
 	section routes
 	cat "$R/proc/net/route" 2>/dev/null

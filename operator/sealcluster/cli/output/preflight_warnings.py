@@ -1,0 +1,40 @@
+"""Preflight's warnings as lines for a command that changes a cluster."""
+
+from __future__ import annotations
+
+from sealcluster.cli.errors import cli_remedy
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.check import Check
+from sealcluster.rules.preflight import preflight
+
+NAMED_HOSTS = 5
+
+
+class PreflightWarnings:
+    """Remembers the warnings that were shown, so that each is shown once."""
+
+    def __init__(self) -> None:
+        self._shown: set[tuple[str, str]] = set()
+
+    def next(self, view: ClusterView) -> list[str]:
+        """Returns the new warnings about hosts that are about to be claimed, and about their cluster. Hosts with the same one share a line."""
+        # Before the images are known, checks warn of what these may not need.
+        new = {host.name for host in view.desired if not host.claimed and view.desired_images(host)}
+        if not new or view.deleting or view.adopted:
+            return []
+        alike: dict[tuple[str, str], list[Check]] = {}
+        for check in preflight(view):
+            warns = not check.ok and not check.blocks and (not check.host or check.host in new)
+            if warns and (check.host, check.id) not in self._shown:
+                self._shown.add((check.host, check.id))
+                alike.setdefault((check.message, check.remedy), []).append(check)
+        lines = []
+        for (message, remedy), checks in alike.items():
+            lines += [f"warning: {_hosts(checks)}{message}", f"  remedy: {cli_remedy(remedy)}"]
+        return lines
+
+
+def _hosts(checks: list[Check]) -> str:
+    names = ", ".join(check.host for check in checks[:NAMED_HOSTS])
+    more = f" and {len(checks) - NAMED_HOSTS} more" if len(checks) > NAMED_HOSTS else ""
+    return f"{names}{more}: " if names else ""

@@ -1,0 +1,45 @@
+"""The facts script finds what the kernel and the file systems lack."""
+
+import platform
+
+from sealcluster.core.needs import Needs
+from sealcluster.core.ports import FactsQuery
+
+PREFLIGHT = FactsQuery(preflight=True)
+
+
+def write(m1, path, text):
+    m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+    m1.file(path).write_text(text)
+
+
+async def test_read_only_paths_and_disks_of_their_own(m1, mount):
+    mount(m1.file("/usr"), "-t", "tmpfs", "-o", "ro", "tmpfs")
+    mount(m1.file("/var/lib/containerd"), "-t", "tmpfs", "-o", "size=8m", "tmpfs")
+    m1.file("/var/lib/kubelet").mkdir()
+    facts = await m1.port_.facts(FactsQuery(preflight=True, needs=Needs(paths=frozenset({"/usr/libexec/plugins", "/srv/new"}))))
+    assert facts.read_only == {"/usr/bin", "/usr/libexec/plugins"}
+    assert facts.disks.keys() == {"/", "/var/lib", "/var/lib/containerd"}
+    assert facts.disks["/var/lib/containerd"].total == 8
+
+
+async def test_controllers_namespaces_and_the_distribution(m1):
+    write(m1, "/etc/os-release", 'ID_LIKE="rhel centos fedora"\nID="rocky"\nVERSION_ID="10.1"\n')
+    write(m1, "/proc/cgroups", "#subsys_name\thierarchy\tnum_cgroups\tenabled\ncpu\t1\t1\t1\nblkio\t2\t1\t1\nmemory\t0\t1\t0\n")
+    m1.file("/proc/self/ns").mkdir(parents=True)
+    for name in ("ipc", "mnt", "pid", "uts"):
+        m1.file(f"/proc/self/ns/{name}").symlink_to(f"{name}:[1]")
+    facts = await m1.port_.facts(PREFLIGHT)
+    assert (facts.distribution, facts.kernel) == (("rocky", "rhel", "centos", "fedora"), platform.release())
+    assert (facts.cgroup_controllers, facts.namespaces_missing) == ({"cpu", "io"}, ("net",))
+    write(m1, "/sys/fs/cgroup/cgroup.controllers", "cpuset pids\n")
+    assert (await m1.port_.facts(PREFLIGHT)).cgroup_controllers == {"cpuset", "pids"}
+
+
+async def test_modules_are_looked_up_in_the_index_if_modprobe_is_missing(m1):
+    m1.box.hide("modprobe")
+    port = m1.port()
+    assert "xt_comment" not in (await port.facts(PREFLIGHT)).modules_missing, "without an index, it may be built in"
+    write(m1, f"/lib/modules/{platform.release()}/modules.dep", "kernel/net/bridge/br_netfilter.ko.xz: kernel/net/bridge/bridge.ko.xz\n")
+    write(m1, f"/lib/modules/{platform.release()}/modules.builtin", "kernel/drivers/net/veth.ko\n")
+    assert (await port.facts(PREFLIGHT)).modules_missing & {"br_netfilter", "veth", "xt_comment"} == {"xt_comment"}
