@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.phases.distribute_registry import copying
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
 from simulator.simulation import Operator, Simulation, describe
@@ -51,9 +52,9 @@ class CheckedSimulation(Simulation):
         return await super().until(holds, limit, operator)
 
     async def settled(self, limit: float = PATIENCE) -> Report:
-        """Wait until the newest spec is applied and removed hosts are released."""
+        """Wait until the newest spec is applied, removed hosts are released, and the registry has its copies."""
         generation = self.desired.generation
-        return await self.until(lambda r: r.view.generation == generation and r.ready and not r.view.leaving, limit)
+        return await self.until(lambda r: r.view.generation == generation and r.ready and not r.view.leaving and not copying(r.view), limit)
 
     async def apply(self, spec: SealClusterSpec, limit: float = PATIENCE, **more: object) -> Report:
         """Change the spec and wait until it is applied."""

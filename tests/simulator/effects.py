@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from sealcluster.core.evidence import Evidence
-from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, ServingRequest, Snapshot
+from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
@@ -300,6 +300,9 @@ class _CountedWorkload:
 
     async def delete_node(self, name: str, uid: str) -> None:
         await self._effects.change(f"workload: delete {name}", lambda: self._inner.delete_node(name, uid))
+
+    async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
+        await self._effects.change("workload: move CoreDNS", lambda: self._inner.move_dns_pod(crowded, other_nodes))
 
     async def encrypt_secrets(self) -> None:
         await self._effects.change("workload: encrypt Secrets", self._inner.encrypt_secrets)

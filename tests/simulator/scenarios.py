@@ -19,6 +19,7 @@ from sealcluster.api import (
 from sealcluster.core.authorities import in_use, replaced, rotating
 from sealcluster.core.backup_content import object_name
 from sealcluster.core.state import EncryptionRecord
+from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
@@ -268,6 +269,8 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
 
 async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     """Replace the operator. The new one may save its fencing number, and must change nothing else."""
+    if (last := sim.operators[-1].last) is not None and copying(last.view):
+        await sim.until(lambda report: not copying(report.view), PATIENCE)
     await sim.operators[-1].kill()
     successor = sim.start()
     await sim.until(ready, PATIENCE)

@@ -186,7 +186,7 @@ spec:
                     roles:
                       description: Either control-plane or worker. If you change this role, the host is removed from the cluster
                         and joins again. Add registry to run the cluster's registry on this host; if no host has this role,
-                        a control-plane host runs the registry. master and node are other spellings of control-plane and worker.
+                        every control-plane host runs it. master and node are other spellings of control-plane and worker.
                       items:
                         description: Role of a host in the cluster.
                         enum:

@@ -15,6 +15,7 @@ from sealcluster.cli.state.readonly import NoImages
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.phases.backups import saving_keys
+from sealcluster.phases.distribute_registry import copying
 from sealcluster.rules.host_removal import ineffective_acknowledgement
 
 
@@ -93,7 +94,7 @@ def is_finished(report: Report) -> bool:
     """Returns True if the command has nothing left to wait for."""
     if report.view.deleting:
         return report.released or _needs_user(report)
-    if saving_keys(report.view):
+    if saving_keys(report.view) or (report.ready and copying(report.view)):
         return False
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
 

@@ -342,6 +342,19 @@ class ServingRequest:
 
 
 @dataclass(frozen=True, slots=True)
+class CrowdedDns:
+    """CoreDNS has several pods, and all are on one Node."""
+
+    node: str
+    pod: str
+    """Name of the pod that is missed least."""
+    ready: bool
+    """True if even that pod is Ready."""
+    tried_with: int = 0
+    """Number of other Nodes that could take pods when the move of one of these pods failed; 0: none has."""
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
 
@@ -351,6 +364,7 @@ class ClusterFacts:
     """Names of the hosts whose own API server answers /readyz."""
     dns_ready: bool = False
     """True if at least one CoreDNS pod is Ready, or if the cluster has no CoreDNS Deployment."""
+    crowded_dns: CrowdedDns | None = None
     address_serves: bool = False
     """True if an API server answers /readyz at the control plane's own address."""
     serving_requests: tuple[ServingRequest, ...] = ()

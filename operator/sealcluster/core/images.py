@@ -16,6 +16,7 @@ NETWORK = "sealcluster.io/network"
 """Label of an application image that is the pod network."""
 
 _LAYER_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_layers/sha256/([0-9a-f]+)/link")
+_ANY_LINK = re.compile(r"docker/registry/v2/repositories/(.+?)/(_layers|_manifests)/.+")
 _TAG_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_manifests/tags/([^/]+)/current/link")
 
 
@@ -55,6 +56,14 @@ class RegistryTree:
     def tags(self) -> list[tuple[str, str]]:
         """Repository and tag of each container image."""
         return [(found[1], found[2]) for path, _ in self.links if (found := _TAG_LINK.fullmatch(path))]
+
+    def places(self) -> dict[str, str]:
+        """Returns where a registry serves each blob, below ``/v2/``, by digest. It does not serve blobs that no link names."""
+        blobs, found = {blob.digest for blob in self.blobs}, {}
+        for path, target in self.links:
+            if (link := _ANY_LINK.fullmatch(path)) and (digest := target.removeprefix("sha256:")) in blobs:
+                found[digest] = f"{link[1]}/{'blobs' if link[2] == '_layers' else 'manifests'}"
+        return found
 
     def layers(self) -> list[tuple[str, str]]:
         """Repository and digest of each layer and image configuration."""

@@ -188,19 +188,43 @@ class ObservedCluster:
 
     @cached_property
     def registry_hosts(self) -> tuple[HostView, ...]:
-        """Hosts that serve the cluster's registry: those with the role, else the control-plane host on record, else the first fit one.
+        """Hosts whose registry we fill: those with the role, else the control-plane host on record, else the first fit one.
 
-        A host that has been down for REGISTRY_PATIENCE is the last choice.
+        A host that has been down for REGISTRY_PATIENCE is the last choice. In a redundant cluster there is one, and the others copy from it.
         """
         down = {h.name for h in self.desired if h.unreachable_for >= REGISTRY_PATIENCE and self.down(h)}
         named = tuple(h for h in self.desired if "registry" in h.roles)
         if named:
-            return tuple(sorted(named, key=lambda h: h.name in down))
+            return tuple(sorted(named, key=lambda h: h.name in down))[: 1 if self.redundant else None]
         hosts = tuple(h for h in self.control_plane if h.name not in down) or self.control_plane
         recorded = tuple(h for h in hosts if h.entry is not None and h.entry.registry)
+        copies = tuple(h for h in hosts if self.redundant and h.done("registry"))
         claimed = tuple(h for h in hosts if h.done(CLAIM_JOB))
         fit = tuple(h for h in hosts if h.facts is not None and not self.failing(h))
-        return (recorded or claimed or fit or hosts)[:1]
+        return (recorded or copies or claimed or fit or hosts)[:1]
+
+    @cached_property
+    def registry_copies(self) -> tuple[HostView, ...]:
+        """Hosts that keep a copy of the registry, by name: the others with the role or, if none has it, the other control-plane hosts."""
+        if not self.redundant or self.registry is None:
+            return ()
+        hosts = [h for h in self.desired if "registry" in h.roles] or self.control_plane
+        return tuple(sorted((h for h in hosts if h.name != self.registry.name), key=lambda h: h.name))
+
+    def has_registry(self, host: HostView) -> bool:
+        """Tells whether the host is to serve the registry or a copy of it."""
+        return any(h.name == host.name for h in (*self.registry_hosts, *self.registry_copies))
+
+    @cached_property
+    def redundant(self) -> bool:
+        """Tells whether no single host may matter to pulls and DNS. See `StateRecord.redundant`."""
+        is_new = not (self.state.init.attempt or self.initialized or self.state.rebuild or self.adopted)
+        return self.state.redundant or is_new or self._gains_registry_host()
+
+    def _gains_registry_host(self) -> bool:
+        named = [h for h in self.hosts.values() if h.spec is not None and "registry" in h.roles]
+        is_added = any(h.entry is None or "registry" not in h.entry.roles for h in named)
+        return self.initialized and not self.adopted and len(named) > 1 and is_added
 
     @property
     def registry(self) -> HostView | None:

@@ -58,7 +58,7 @@ class InventoryEntry(Record):
     drained: str = ""
     """Why the host is away from work: MAINTENANCE, or for an update the boot ID that it had when its Node was drained. Empty: it is at work."""
     registry: bool = False
-    """True if the host serves or served the cluster's registry. The choice must not depend on which hosts are reachable at the moment."""
+    """True if the host serves or served the cluster's registry, not just a copy. The choice must not depend on which hosts are reachable at the moment."""
     clean: tuple[str, ...] = ()
     """Commands of the image's clean scripts, so that cleaning does not need the image."""
     clean_env: Mapping[str, str] = field(default_factory=dict)
@@ -243,6 +243,9 @@ class StateRecord(Record):
     balanced: bool = False
     """True if every kubelet and kube-proxy has left the control-plane host through which its host joined. Recorded like `hardened`. In clusters of
     earlier releases, they do that at the start of the next update."""
+    redundant: bool = False
+    """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Clusters of earlier releases get it when a
+    second host is given the role registry."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False

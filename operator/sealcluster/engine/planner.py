@@ -29,6 +29,7 @@ class Planner:
         """All phases by name."""
         self.exclusive_jobs = frozenset().union(*(p.exclusive_jobs for p in self.phases.values()))
         self.parallel_jobs = frozenset().union(*(p.parallel_jobs for p in self.phases.values()))
+        self.background_jobs = frozenset().union(*(p.background_jobs for p in self.phases.values()))
         self._logged: AbstractSet[str] = frozenset()
 
     def plans(self, view: ClusterView) -> dict[str, PhasePlan]:

@@ -95,7 +95,8 @@ class Scheduler:
         if host is None or host.facts is None or self._planner.is_teardown(action.phase):
             return False
         exclusive, parallel = self._planner.exclusive_jobs, self._planner.parallel_jobs
-        jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"} - {action.job}
+        jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"} - {action.job} - self._planner.background_jobs
+        ours = [a for a in ours if a.job not in self._planner.background_jobs]
         if action.parallel:
             return bool(jobs & (parallel | exclusive)) or any(a.job in exclusive for a in ours)
         if action.job in exclusive and ours:

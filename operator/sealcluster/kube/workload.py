@@ -17,11 +17,12 @@ from typing import TypeVar
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
-from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.network import network_objects
@@ -52,6 +53,7 @@ class _Pool:
     idle: asyncio.TimerHandle | None = None
     healthy: frozenset[str] = frozenset()
     """Hosts whose API server answered last time. Every use of the API has a handle of its own, which must not wait for a dead host again."""
+    dns: DnsPlacement = field(default_factory=DnsPlacement)
 
 
 Session = Callable[[], Awaitable[tuple[Transport, _Pool]]]
@@ -177,6 +179,14 @@ class KubeWorkload:
 
         await self._call(delete)
 
+    async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
+        """Evict this pod of CoreDNS, so that it gets another Node."""
+        _, pool = await self._session()
+        try:
+            await self._call(lambda client: move_pod(client, crowded, other_nodes))
+        finally:
+            pool.dns.forget()
+
     async def encrypt_secrets(self) -> None:
         """Send an empty patch for each Secret. API servers write it again only if another key has encrypted it."""
 
@@ -246,12 +256,14 @@ class KubeWorkload:
         async def read(client: KubeClient) -> ClusterFacts:
             nodes = [node_facts(node) async for node in client.pages(NODES)]
             dns = [d async for d in client.pages(DEPLOYMENTS, "kube-system", labels="k8s-app=kube-dns")]
+            _, pool = await self._session()
             return ClusterFacts(
                 reachable=True,
                 nodes={node.name: node for node in nodes},
                 ready_control_plane=ready - {""},
                 address_serves="" in ready,
                 dns_ready=dns_ready(dns),
+                crowded_dns=await pool.dns.crowded(client, dns) if len(nodes) > 1 else None,
             )
 
         return read

@@ -36,6 +36,7 @@ from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 from sealcluster.phases.rollout import Rollout
+from sealcluster.phases.spread_dns import SpreadDns
 from sealcluster.phases.teardown import Teardown
 from sealcluster.rules import rootfs_files
 
@@ -67,6 +68,7 @@ PHASES: tuple[Phase, ...] = (
     Rollout(),
     NodeSettings(),
     ApplicationImages(),
+    SpreadDns(),
     Kubeconfig(),
     EtcdSnapshots(),
     StoreBackups(),

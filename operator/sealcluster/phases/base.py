@@ -151,6 +151,8 @@ class Phase(ABC):
     """Journal steps of its jobs beside which nothing else may run on the host."""
     parallel_jobs: ClassVar[frozenset[str]] = frozenset()
     """Journal steps of its jobs that may run beside others on the host."""
+    background_jobs: ClassVar[frozenset[str]] = frozenset()
+    """Journal steps of its jobs that only add to the host's store. Nothing waits for them, not even an exclusive job."""
 
     @abstractmethod
     def plan(self, view: ClusterView) -> PhasePlan:

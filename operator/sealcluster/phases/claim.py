@@ -15,7 +15,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.firewall import before_new_hosts
-from sealcluster.rules.inventory import current_entry, new_entry
+from sealcluster.rules.inventory import current_entry, new_entry, with_entry
 from sealcluster.rules.preflight import excluded, preflight
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
@@ -64,11 +64,11 @@ class ClaimHosts(Phase):
         assert host.spec is not None and host.facts is not None
         if action.type is UPDATE:
             current = current_entry(view, host)
-            await context.executor.update_state(lambda state: state.with_host(current) if host.name in state.inventory else state)
+            await context.executor.update_state(lambda state: with_entry(view, state, current) if host.name in state.inventory else state)
             return
         entry = replace(new_entry(view, host), leaving=_acknowledged_lost(view, host))
         if view.state.inventory.get(host.name) != entry:
-            await context.executor.update_state(lambda state: state.with_host(entry))
+            await context.executor.update_state(lambda state: with_entry(view, state, entry))
         cluster = view.state.cluster_id
         await context.executor.run(
             host.name,

@@ -1,11 +1,14 @@
 """Install the cluster's registry on the registry hosts, then fill it. `Sync` sends only missing blobs, `Copy` sends all.
 
 The registry serves before it is full, so that other hosts download their parts while the blobs arrive.
+
+Copies of it are housekeeping. Their hosts download the content from a registry that has it, and listen only once they have all of it: until
+then, clients go on to the next address.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
@@ -14,23 +17,27 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import VERSION, image_set
 from sealcluster.core.journal_steps import CLAIM_JOB
-from sealcluster.core.ops import CommitRegistry, Job, PrepareRegistry, RunScript
+from sealcluster.core.ops import CommitRegistry, FetchParts, Job, PrepareRegistry, RunScript
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
-from sealcluster.phases.base import Context, Phase, provisioning
+from sealcluster.phases.base import Context, Phase
 from sealcluster.render.htpasswd import htpasswd
 from sealcluster.rules import waits
-from sealcluster.rules.distribute_registry import PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
+from sealcluster.rules.distribute_registry import COPY_JOB, PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import PARTS_REPOSITORY, common_layers, parts_digest, parts_present, registry_serves, rootfs_ready
 from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.host_removal import PATIENCE
 from sealcluster.rules.names import running_job
+from sealcluster.rules.pull_container_images import pulled
 
 SEND = ActionType("send", "send images", Stops.NOTHING)
 START = ActionType("start", "start the registry", Stops.NOTHING)
 OFFER = ActionType("offer", "offer the root file system to other hosts", Stops.NOTHING)
 SYNC = ActionType("sync", "fill the registry", Stops.NOTHING)
+COPY = ActionType("copy", "download a copy of the registry", Stops.NOTHING)
+COMMIT = ActionType("commit", "fill its copy of the registry", Stops.NOTHING)
 UPLOAD_QUEUE = "upload"
+COPY_QUEUE = "registry-copy"
 
 
 class DistributeRegistry(Phase):
@@ -40,6 +47,7 @@ class DistributeRegistry(Phase):
     title = "filling the registry"
     milestone = True
     stall_reason = Reason.REGISTRY_FAILED
+    background_jobs = frozenset({COPY_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Per registry host: start it, offer the root file system's parts, fill it."""
@@ -65,11 +73,11 @@ class DistributeRegistry(Phase):
                 actions.append(Action(self.name, SYNC, host.name, "it lacks images", waiting_for, upload=True, job=TREE_JOB))
             else:
                 done += 1
-        return PhasePlan(tuple(actions), self._down(view), done=done, total=len(view.registry_hosts))
+        return PhasePlan((*actions, *_copies(view)), self._down(view), done=done, total=len(view.registry_hosts))
 
     def _down(self, view: ClusterView) -> tuple[Problem, ...]:
         """The problem of hosts that wait for a registry host that is down. Without the role `registry`, the registry moves by itself."""
-        hosts = view.registry_hosts
+        hosts = (*view.registry_hosts, *view.registry_copies)
         down = bool(hosts) and all("registry" in h.roles and h.failures >= PATIENCE and view.down(h) for h in hosts)
         if not down or all(view.joined(h) for h in view.desired):
             return ()
@@ -86,7 +94,7 @@ class DistributeRegistry(Phase):
         return parts_present(view, host) and not blobs <= host.facts.parts
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Send, start, offer or fill."""
+        """Send, start, offer, copy or fill."""
         host = view.hosts[action.host]
         if action.type is SEND:
             blobs = [*common_layers(view, host), *(b.digest for b in view.registry_tree.blobs)]  # other hosts may wait for the first ones
@@ -100,6 +108,8 @@ class DistributeRegistry(Phase):
             await context.executor.send(host.name, sorted(missing), context.progress)
             op = CommitRegistry(paths.registry_tree(view.name), (), (), parts, PARTS_REPOSITORY)
             await context.executor.run(host.name, Job(PARTS_JOB, parts_digest(view, host), op), reason=Reason.REGISTRY_FAILED)
+        elif action.type in (COPY, COMMIT):
+            await self._copy(context, view, host, commit=action.type is COMMIT)
         else:
             await self._fill(context, view, host)
 
@@ -131,14 +141,90 @@ class DistributeRegistry(Phase):
         else:
             missing = frozenset(blobs)
         await context.executor.send(host.name, [b for b in blobs if b in missing], context.progress)
-        op = CommitRegistry(
-            root, blobs, tree.links, indexes=tree.indexes, versions=_links_of_versions(view), running=_running_versions(view)
-        )
-        await context.executor.run(host.name, Job(TREE_JOB, identity, op), reason=Reason.REGISTRY_FAILED)
+        await context.executor.run(host.name, _commit_job(view, blobs), reason=Reason.REGISTRY_FAILED)
+
+    async def _copy(self, context: Context, view: ClusterView, host: HostView, *, commit: bool) -> None:
+        """Downloads what the host lacks. The commit looks again, because a boot may have cost the store some of it."""
+        places, identity = view.registry_tree.places(), digest(view.registry_tree.digest_source)
+        missing = tuple(sorted(await context.executor.missing(host.name, tuple(places), paths.registry_tree(view.name))))
+        if not commit or (missing and not host.running(TREE_JOB, identity)):
+            server = f"{_complete(view)[0].node_ip}:{view.spec.registry.port}"
+            op = FetchParts(server, "", missing, registry_user(view), view.registry_password, tuple(places[blob] for blob in missing))
+            await context.executor.run(host.name, Job(COPY_JOB, identity, op, timeout=3600), reason=Reason.REGISTRY_FAILED)
+        if commit:
+            await context.executor.run(host.name, _commit_job(view, tuple(places)), reason=Reason.REGISTRY_FAILED)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """Whether the registry holds all images."""
-        return {ConditionType.REGISTRY_AVAILABLE: provisioning(plan, "the registry is not filled yet")}
+        """Whether a registry serves all images."""
+        return {ConditionType.REGISTRY_AVAILABLE: _availability(view, plan)}
+
+
+def _availability(view: ClusterView, plan: PhasePlan) -> ConditionValue:
+    hosts, complete = (*view.registry_hosts, *view.registry_copies), _complete(view)
+    serving = [h.name for h in complete]
+    lacks = "; ".join(_lack(view, h) for h in hosts if h.name not in serving)
+    if complete:
+        return ConditionValue.true(message="; ".join(filter(None, (f"served by {', '.join(serving)}", lacks))))
+    silent = [h for h in hosts if h.error is not None]
+    if not view.initialized or not (silent or any(tree_ready(view, h) for h in hosts)):
+        return ConditionValue.false(Reason.PROVISIONING, f"the registry is not filled yet ({plan.done}/{plan.total})")
+    if any((node := view.node(h)) and node.ready for h in silent):
+        return ConditionValue.unknown(message=f"the registry cannot be observed: {lacks}")
+    return ConditionValue.false(Reason.REGISTRY_FAILED, f"no host is known to serve the registry: {lacks}")
+
+
+def _lack(view: ClusterView, host: HostView) -> str:
+    """Says why the host does not serve all images."""
+    if host.facts is None:
+        return f"{host.name} does not answer"
+    if tree_ready(view, host) and host.done(REGISTRY_JOB):
+        return f"the registry on {host.name} does not listen"
+    return f"the registry on {host.name} is not filled yet"
+
+
+def _complete(view: ClusterView) -> list[HostView]:
+    """Returns the hosts that serve all images now."""
+    return [h for h in (*view.registry_hosts, *view.registry_copies) if registry_serves(view, h) and tree_ready(view, h)]
+
+
+def copying(view: ClusterView) -> bool:
+    """Tells whether a copy of the registry is being made and has not failed. A command waits for it: nothing runs after it."""
+    return not view.spec.paused and any(action.key not in view.failures for action in _copies(view))
+
+
+def _copies(view: ClusterView) -> Iterator[Action]:
+    """Yields the next step of each copy. A host first pulls its own images, and the one that joins next only downloads."""
+    hosts = [h for h in view.registry_copies if h.facts is not None and not h.maintenance and not h.foreign and view.desired_images(h)]
+    if not hosts:
+        return
+    joins_next = next((h.name for h in view.control_plane if view.initialized and not view.joined(h)), "")
+    sources = _complete(view)
+    for host in hosts:
+        action = _next_step(view, host, sources) if view.joined(host) or pulled(view, host) else None
+        if action is not None and (action.type is COPY or host.name != joins_next):
+            yield action
+
+
+def _next_step(view: ClusterView, host: HostView, sources: list[HostView]) -> Action | None:
+    name, outdated = DistributeRegistry.name, not view.images_for(host)
+    if not tree_ready(view, host):
+        why = "pulls must go on without the other registry hosts"
+        if not sources:
+            return None
+        if host.done(COPY_JOB, digest(view.registry_tree.digest_source)):
+            return Action(name, COMMIT, host.name, why, job=TREE_JOB, housekeeping=True)
+        return Action(name, COPY, host.name, why, job=COPY_JOB, parallel=COPY_QUEUE, sources=(sources[0].name,), housekeeping=True)
+    has_files = outdated or rootfs_ready(view, host)
+    if not has_files or host.done(REGISTRY_JOB, None if outdated else _registry_digest(view, host)):
+        return None
+    # The restart with new files belongs to the host's update.
+    return Action(name, START, host.name, "it does not serve", job=REGISTRY_JOB, housekeeping=not host.done(REGISTRY_JOB))
+
+
+def _commit_job(view: ClusterView, blobs: tuple[str, ...]) -> Job:
+    tree, root = view.registry_tree, paths.registry_tree(view.name)
+    op = CommitRegistry(root, blobs, tree.links, indexes=tree.indexes, versions=_links_of_versions(view), running=_running_versions(view))
+    return Job(TREE_JOB, digest(tree.digest_source), op)
 
 
 def _links_of_versions(view: ClusterView) -> tuple[tuple[str, tuple[str, ...]], ...]:

@@ -138,6 +138,7 @@ class InitControlPlane(Phase):
                     accepted=accepted,
                     hardened=bool(view.pki and view.pki.encryption),  # the authorities of an earlier release came without
                     balanced=True,
+                    redundant=view.redundant,
                 )
 
             view = replace(view, state=await context.executor.update_state(count))

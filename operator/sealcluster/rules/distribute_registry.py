@@ -9,6 +9,7 @@ from sealcluster.core.view import ClusterView
 REGISTRY_JOB = "registry"
 PARTS_JOB = "registry-parts"
 TREE_JOB = "registry-tree"
+COPY_JOB = "registry-copy"
 
 
 def tree_ready(view: ClusterView, host: HostView) -> bool:

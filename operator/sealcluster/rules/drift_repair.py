@@ -83,7 +83,7 @@ def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Units that must run on a joined host and do not. Units that the image does not have are ignored."""
     if host.facts is None or not view.joined(host) or is_stopping(view, host):
         return ()
-    serves = any(h.name == host.name for h in view.registry_hosts)
+    serves = view.has_registry(host)
     return tuple(u for u in UNITS if host.facts.units.get(u) in STOPPED and (u != "registry" or serves))
 
 

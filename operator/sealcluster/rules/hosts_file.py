@@ -31,7 +31,10 @@ def hosts_entries(view: ClusterView, host: HostView) -> tuple[tuple[str, str], .
     """(address, name) pairs of the block, in order."""
     entries: list[tuple[str, str]] = []
     if view.registry is not None:
-        entries.append((registry_address(view, host, view.registry), str(view.spec.registry.domain)))
+        # Clients try the addresses in this order. It is the same on all hosts, because pushed images are only on the first.
+        copies = (h.node_ip for h in view.registry_copies if h.entry is not None)
+        addresses = dict.fromkeys((registry_address(view, host, view.registry), *copies))
+        entries += [(address, str(view.spec.registry.domain)) for address in addresses]
     api = api_address(view, host)
     if api:
         entries.append((api, str(view.spec.endpoint.domain)))

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
-from sealcluster.core.state import InventoryEntry
+from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env
 
@@ -27,7 +27,9 @@ def current_entry(view: ClusterView, host: HostView) -> InventoryEntry:
 
 def _by_spec(view: ClusterView, host: HostView, entry: InventoryEntry) -> InventoryEntry:
     entry = _with_access(view, host, entry)
-    return replace(entry, roles=host.roles, registry=serves(view, host), clean=clean_scripts(view, host), clean_env=clean_env(view, host))
+    return replace(
+        entry, roles=host.roles, registry=_is_on_record(view, host, entry), clean=clean_scripts(view, host), clean_env=clean_env(view, host)
+    )
 
 
 def _with_access(view: ClusterView, host: HostView, entry: InventoryEntry) -> InventoryEntry:
@@ -46,7 +48,18 @@ def _with_access(view: ClusterView, host: HostView, entry: InventoryEntry) -> In
 
 def serves(view: ClusterView, host: HostView) -> bool:
     """True if the host serves the cluster's registry, or once did."""
-    return any(h.name == host.name for h in view.registry_hosts) or host.done("registry")
+    return view.has_registry(host) or host.done("registry")
+
+
+def _is_on_record(view: ClusterView, host: HostView, entry: InventoryEntry) -> bool:
+    """Returns `InventoryEntry.registry`. A copy does not count: the order of spec.hosts would then decide where pushed images are."""
+    before = entry.registry if view.redundant else host.done("registry")
+    return before or any(h.name == host.name for h in view.registry_hosts)
+
+
+def with_entry(view: ClusterView, state: StateRecord, entry: InventoryEntry) -> StateRecord:
+    """Returns the record with this entry. The edit that makes a cluster redundant cannot be seen any more afterwards, so that is recorded too."""
+    return replace(state.with_host(entry), redundant=state.redundant or (view.initialized and view.redundant))
 
 
 def clean_scripts(view: ClusterView, host: HostView) -> tuple[str, ...]:

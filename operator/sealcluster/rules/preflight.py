@@ -250,7 +250,7 @@ def _leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[
             message=f"another installation left {shown}", remedy="clean the host (kubeadm reset, remove what is named) or reinstall it",
         )  # fmt: skip
         ports = {*CONTROL_PLANE_PORTS, int(view.spec.endpoint.port)} if host.is_control_plane else set(WORKER_PORTS)
-        if "registry" in host.roles or (host.is_control_plane and host.name in {h.name for h in view.registry_hosts}):
+        if "registry" in host.roles or (host.is_control_plane and view.has_registry(host)):
             ports.add(int(view.spec.registry.port))
         busy = sorted(ports & (facts.listening | facts.holders.keys()))
         named = ", ".join(f"{port} by {facts.holders[port]}" if port in facts.holders else str(port) for port in busy)

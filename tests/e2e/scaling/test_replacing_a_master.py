@@ -12,8 +12,8 @@ ACKNOWLEDGE = "sealcluster.io/acknowledge-lost"
 
 
 def hosts_line(machine, name):
-    """Address of a name in the machine's /etc/hosts."""
-    return machine.exec(f"awk '$2 == \"{name}\" {{ print $1 }}' /etc/hosts").stdout.decode().strip()
+    """First address of a name in the machine's /etc/hosts."""
+    return machine.exec(f"awk '$2 == \"{name}\" {{ print $1; exit }}' /etc/hosts").stdout.decode().strip()
 
 
 def message_with(here, words, seconds):

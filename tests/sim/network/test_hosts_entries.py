@@ -30,14 +30,16 @@ def test_a_worker_is_written_twice_however_many_masters_join(seed):
     assert [len(writes(outcome.trace, w)) for w in ("w1", "w2")] == [2, 2]  # to a master; to its own balancer
 
 
-def test_masters_that_come_later_do_not_touch_the_entries_of_workers():
+def test_masters_that_come_later_only_add_their_registries_to_the_entries_of_workers():
     async def tell(sim):
         await sim.settled()
         sim.work()
+        seen = set()
+        sim.each.append(lambda _report: seen.update(leads_to(sim.machine(w)) for w in ("w1", "w2")))
         await sim.apply(cluster("m1", "m2", "m3", "w1", "w2"))
-        work = sim.work()
-        assert "load-balancer" in work["w1"]
-        assert [w for w in ("w1", "w2") if "hosts" in work[w]] == []
+        assert "load-balancer" in sim.work()["w1"]
+        assert seen == {VIP}
+        assert etc_hosts.addresses(sim.machine("w1").hosts_text, "sealos.hub") == ["10.0.0.11", "10.0.0.12", "10.0.0.13"]
 
     simulate(cluster("m1", "w1", "w2"), tell)
 

@@ -14,8 +14,8 @@ def test_masters_one_to_three_to_one_under_two_workers():
         await sim.apply(cluster("m1", "m2", "m3", "w1", "w2"))
         assert sim.voters() == ["m1", "m2", "m3"]
         work = sim.work()
-        assert set(work) == {"m2", "m3", "w1", "w2"}, "the first master has nothing to do"
-        assert set(work["w1"]) == set(work["w2"]) == {"load-balancer"}
+        assert set(work["m1"]) == {"hosts"}, "the first master only learns of the registry's copies"
+        assert set(work["w1"]) == set(work["w2"]) == {"hosts", "load-balancer"}
         for name in ("m2", "m3"):
             assert set(JOINED) <= set(work[name])
         await sim.apply(cluster("m1", "w1", "w2"))
@@ -23,9 +23,9 @@ def test_masters_one_to_three_to_one_under_two_workers():
         assert sim.nodes() == sim.inventory() == ["m1", "w1", "w2"]
         assert sim.clean("m2", "m3") == []
         work = sim.work()
-        assert work["m1"] == ["etcd-member", "etcd-member"]
-        assert work["w1"] == work["w2"] == ["load-balancer"]
-        assert work["m2"] == work["m3"] == ["fence", "leave", "clean"]
+        assert work["m1"] == ["hosts", "etcd-member", "etcd-member"]
+        assert sorted(work["w1"]) == sorted(work["w2"]) == ["hosts", "load-balancer"]
+        assert work["m2"] == work["m3"] == ["hosts", "fence", "leave", "clean"]
 
     simulate(cluster("m1", "w1", "w2"), scenario)
 

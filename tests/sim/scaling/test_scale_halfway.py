@@ -119,7 +119,7 @@ def test_the_registry_moves_while_it_still_serves():
         sim.each.append(registry_known)
         await sim.apply(cluster("m2", "m3", "w1"))
         assert without == []
-        assert "10.0.0.12 sealos.hub" in sim.machine("w1").hosts_text
+        assert sim.model.network.resolve(sim.machine("w1"), "sealos.hub") == "10.0.0.12"
         assert sim.management.history[-1].inventory["m2"].registry
         sim.submit(cluster("m2", "m3", "w1"), deleting=True)
         await sim.until(lambda _report: False)
@@ -138,8 +138,8 @@ def test_the_registry_does_not_wander_when_its_host_is_away_for_a_moment():
         await sim.until(lambda r: r.view.hosts["m2"].failures >= 2)
         sim.model.power_on(sim.machine("m2"))
         await sim.settled()
-        assert sim.machine("m1").registry.tree is None
-        assert "10.0.0.12 sealos.hub" in sim.machine("w1").hosts_text
+        assert "hosts" not in sim.work().get("w1", ())
+        assert sim.model.network.resolve(sim.machine("w1"), "sealos.hub") == "10.0.0.12"
 
     simulate(cluster("m1", "m2", "m3", "w1"), scenario)
 

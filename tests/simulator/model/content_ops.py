@@ -19,6 +19,7 @@ from sealcluster.core.ops import (
     PullImages,
     RefreshImages,
 )
+from simulator.model import etc_hosts
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import Machine, Offers
 from simulator.model.registry import Tree, container_layer
@@ -87,7 +88,8 @@ async def fetch_parts(run: Execution, op: FetchParts) -> None:
         if digest in run.machine.store:
             continue
         tree = _registry(run, name, int(port), op.username, op.password)
-        if digest not in tree.repositories.get(op.repository, ()):
+        named = f"sha256:{digest}" in tree.links.values() and digest in tree.blobs
+        if not (named if op.places else digest in tree.repositories.get(op.repository, ())):
             raise Failed(1, f"GET /v2/{op.repository}/blobs/sha256:{digest[:12]}: 404 blob unknown")
         if run.machine.files.full:
             raise Failed(1, "wget: write error: No space left on device")
@@ -244,8 +246,8 @@ def _mirror(run: Execution) -> Tree:
         raise Failed(1, "crictl: no mirror is configured")
     name, _, port = mirrors[0].rpartition(":")
     network = run.model.network
-    address = network.resolve(run.machine, name)
-    server = network.target(run.machine, address) if address is not None else None
-    if server is None or not server.units.active("registry") or int(port) != server.registry.port:
-        raise Failed(1, f"crictl: dial tcp {name}:{port}: connect: connection refused")
-    return server.registry.served() or Tree()
+    for address in etc_hosts.addresses(run.machine.hosts_text, name):
+        server = network.target(run.machine, address)
+        if server is not None and server.units.active("registry") and int(port) == server.registry.port:
+            return server.registry.served() or Tree()  # the first that answers decides, also if it lacks the image
+    raise Failed(1, f"crictl: dial tcp {name}:{port}: connect: connection refused")

@@ -51,10 +51,12 @@ def with_block(text: str, entries: tuple[tuple[str, str], ...]) -> str:
     return "".join(kept)
 
 
+def addresses(text: str, name: str) -> list[str]:
+    """All addresses of a name, in the order in which containerd tries them."""
+    lines = (line.split("#", 1)[0].split() for line in text.splitlines())
+    return [words[0] for words in lines if name in words[1:]]
+
+
 def resolve(text: str, name: str) -> str | None:
     """First address of a name, as with the C library's `files` source."""
-    for line in text.splitlines():
-        words = line.split("#", 1)[0].split()
-        if name in words[1:]:
-            return words[0]
-    return None
+    return next(iter(addresses(text, name)), None)

@@ -19,6 +19,7 @@ from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Prog
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
 from sealcluster.host.output import managed_by_another
+from sealcluster.rules.distribute_registry import COPY_JOB
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
@@ -191,7 +192,9 @@ class ModelHost:
             for cut in machine.jobs.interrupt():
                 self.model.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
         for other in machine.jobs.running():
-            if FENCE not in (job.step, other.key[0]) and conflicts_with(type(job.op).__name__, other.kind):  # the fence step writes no file
+            # The fence step writes no file, and a copy of the registry only adds blobs to the store.
+            harmless = not {FENCE, COPY_JOB}.isdisjoint((job.step, other.key[0])) and not job.step == other.key[0] == COPY_JOB
+            if not harmless and conflicts_with(type(job.op).__name__, other.kind):
                 self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
         flushed = not is_repeatable(job.op)
         run = JobRun(key, type(job.op).__name__)

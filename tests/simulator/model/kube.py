@@ -76,6 +76,12 @@ class ModelKube:
     """When each pod of kube-proxy's latest rollout runs."""
     drained_without_proxy: set[str] = field(default_factory=set)
     """Nodes whose pods were evicted during such a rollout."""
+    dns_nodes: list[str] = field(default_factory=list)
+    """Nodes of the two pods of CoreDNS. Empty until kubeadm's latest Deployment has pods."""
+    dns_pinned: bool = False
+    """True if the scheduler has no other Node for a pod of CoreDNS than its present one."""
+    dns_tried_with: int = 0
+    dns_evictions: int = 0
     cni: bool = False
     network_deleted: bool = False
     """True if somebody has deleted the pod network's DaemonSet. Nodes stay Ready, because its files stay on the hosts."""
@@ -125,6 +131,15 @@ class ModelKube:
         self._uids += 1
         name = f"csr-{self._uids}"
         self.serving_requests[name] = ServingRequest(name, "1", node, names)
+
+    def schedule_dns(self) -> None:
+        """Give the pods of CoreDNS Nodes. Those of a new Deployment share the first one; a successor prefers another."""
+        able = [name for name, node in self.nodes.items() if node.ready and not node.unschedulable]
+        if able and not self.dns_nodes:
+            self.dns_nodes = [able[0]] * 2
+        for place, name in enumerate(self.dns_nodes if able else ()):
+            if name not in self.nodes:
+                self.dns_nodes[place] = min(able, key=self.dns_nodes.count)
 
     def token_valid(self, token: str, now: float) -> bool:
         """True if the API accepts this bootstrap token."""

@@ -383,7 +383,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
             await run.spend(0.1)
         await come_back(run)
         if op.first:
-            kube.version = op.version
+            kube.version, kube.dns_nodes = op.version, []
             kube.admins_bound |= version_numbers(op.version) >= (1, 29)
         machine.healthy_manifests = {}
         copy_manifests(machine)

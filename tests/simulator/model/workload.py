@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
-from sealcluster.core.facts import ClusterFacts, NodeFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
@@ -48,7 +48,12 @@ class ModelWorkload:
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
         dns = any(node.ready for node in kube.nodes.values())
         return ClusterFacts(
-            reachable=True, nodes=nodes, ready_control_plane=frozenset(ready) - {""}, address_serves="" in ready, dns_ready=dns
+            crowded_dns=_crowded_dns(kube),
+            reachable=True,
+            nodes=nodes,
+            ready_control_plane=frozenset(ready) - {""},
+            address_serves="" in ready,
+            dns_ready=dns,
         )
 
     def _ready(self, kube: ModelKube | None) -> list[str]:
@@ -135,6 +140,7 @@ class ModelWorkload:
             return max(found.pods, 1), blocked
         if found.ready and any(until > self._model.now() for until in kube.proxies_replaced_at):
             kube.drained_without_proxy.add(node)
+        kube.dns_nodes = ["" if name == node else name for name in kube.dns_nodes]
         left, found.pods = found.pods // 2, found.pods // 2
         return left, ""
 
@@ -151,6 +157,14 @@ class ModelWorkload:
             return
         del kube.nodes[name]
         self._model.note(f"node {name} deleted")
+
+    async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
+        """Evict one pod of CoreDNS."""
+        kube = await self._writable("evicting a pod of CoreDNS")
+        kube.dns_evictions += 1
+        if kube.dns_nodes == [crowded.node] * 2 and not kube.dns_pinned:
+            kube.dns_nodes[1] = ""
+        kube.dns_tried_with = other_nodes if _crowded_dns(kube) else 0
 
     async def encrypt_secrets(self) -> None:
         """Write every Secret again."""
@@ -178,6 +192,12 @@ class ModelWorkload:
         if node is None:
             raise TransientError(f"finding node {name}: 404 not found")
         return node
+
+
+def _crowded_dns(kube: ModelKube) -> CrowdedDns | None:
+    kube.schedule_dns()
+    node = kube.nodes.get(kube.dns_nodes[0]) if len(set(kube.dns_nodes)) == 1 else None
+    return CrowdedDns(node.name, "coredns-1", node.ready, kube.dns_tried_with) if node is not None else None
 
 
 def _facts(node: ModelNode) -> NodeFacts:

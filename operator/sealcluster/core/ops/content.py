@@ -6,10 +6,15 @@ import base64
 from dataclasses import dataclass, field
 
 from sealcluster.core.ops.declaration import Op, operation, whole
-from sealcluster.core.ops.inputs import File, Inputs, Program, Value, checked_path, tar_of, words
+from sealcluster.core.ops.inputs import File, Inputs, Program, Value, checked_path, tar_of, word, words
 
 PIECE = 1 << 20
 """Bytes of the pieces in which hosts exchange parts."""
+_ACCEPT_MANIFESTS = (
+    "Accept: application/vnd.oci.image.manifest.v1+json, application/vnd.oci.image.index.v1+json, "
+    "application/vnd.docker.distribution.manifest.v2+json, application/vnd.docker.distribution.manifest.list.v2+json"
+)
+"""A registry serves a manifest only to clients that name its type."""
 
 
 @operation(script="op_install_rootfs", repeatable=True, secrets={}, unit="")
@@ -41,16 +46,22 @@ class FetchParts(Op):
     digests: tuple[str, ...]
     username: str = ""
     password: str = field(default="", repr=False)
+    places: tuple[str, ...] = ()
+    """For a copy of the registry, instead of `repository`: `<repository>/blobs` or `<repository>/manifests` for each digest."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"server": self.server, "repository": self.repository, "digests": self.digests})
+        places = self.places or (f"{self.repository}/blobs",) * len(self.digests)
+        inputs = Inputs({"server": self.server, "copying": bool(self.places)})
+        inputs.put(
+            "in/wanted", "".join(f"{word(digest)} {checked_path(place)}\n" for digest, place in zip(self.digests, places, strict=True))
+        )
         # Print only errors, and abort connections that hang.
         config = "fail\nsilent\nshow-error\nconnect-timeout = 10\nspeed-limit = 1000\nspeed-time = 60\nretry = 2\n"
-        header = ""
+        headers = [_ACCEPT_MANIFESTS] if self.places else []
         if self.username:
-            header = "Authorization: Basic " + base64.b64encode(f"{self.username}:{self.password}".encode()).decode()
-            config += f'header = "{header}"\n'
-        return inputs.put("in/curlrc", config).put("in/header", header).put("in/fetch_tcp", Program("fetch_tcp"))
+            headers.append("Authorization: Basic " + base64.b64encode(f"{self.username}:{self.password}".encode()).decode())
+        config += "".join(f'header = "{header}"\n' for header in headers)
+        return inputs.put("in/curlrc", config).put("in/header", "\r\n".join(headers)).put("in/fetch_tcp", Program("fetch_tcp"))
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports.pki import PKI
 
@@ -70,6 +70,10 @@ class Workload(Protocol):
 
     async def delete_node(self, name: str, uid: str) -> None:
         """Delete the Node with this UID, if it still exists."""
+        ...
+
+    async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
+        """Evict the pod. If a budget forbids that, or its successor gets the same Node, record that as `tried_with`."""
         ...
 
     async def encrypt_secrets(self) -> None:

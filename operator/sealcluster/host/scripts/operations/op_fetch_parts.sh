@@ -1,17 +1,18 @@
 # Downloads parts from a distribution server, four at a time. A part enters the store under its name only after it is verified.
 # Uses: store
-# Inputs: server repository digests in/curlrc in/header in/fetch_tcp
+# Inputs: server copying in/wanted in/curlrc in/header in/fetch_tcp
 verify_store || fail "verifying the part store: the disk may be full"
-rm -rf "$S/store/.pieces" # a download from other hosts that was ended leaves it, and this host would offer pieces that it no longer has
+# A download from other hosts that was ended leaves them, and this host would offer pieces that it no longer has. Beside a copy, one may still run.
+[ -n "$copying" ] || rm -rf "$S/store/.pieces"
 
-# Ignores root's ~/.curlrc and proxies: they would receive the password.
+# fetch <digest> <place>. Ignores root's ~/.curlrc and proxies: they would receive the password.
 fetch() {
 	part=$S/store/$1.get
-	url="http://$server/v2/$repository/blobs/sha256:$1"
+	url="http://$server/v2/$2/sha256:$1"
 	if command -v curl >/dev/null 2>&1; then
 		curl -q --noproxy '*' -K in/curlrc -o "$part" "$url" || return 1
 	else
-		bash in/fetch_tcp "$server" "/v2/$repository/blobs/sha256:$1" "$part" || return 1
+		bash in/fetch_tcp "$server" "/v2/$2/sha256:$1" "$part" || return 1
 	fi
 	sum=$(digest_of "$part")
 	if [ "$sum" != "$1" ]; then
@@ -34,12 +35,12 @@ wait_for_batch() {
 }
 
 batch='' running=0 failed=0 disk=''
-for digest in $digests; do
+while read -r digest place; do
 	[ -f "$S/store/$digest" ] && continue
-	fetch "$digest" &
+	fetch "$digest" "$place" </dev/null &
 	batch="$batch $digest"
 	running=$((running + 1))
 	[ "$running" -lt 4 ] || wait_for_batch
-done
+done <in/wanted
 wait_for_batch
 [ "$failed" -eq 0 ] || fail "fetching parts from $server: $failed failed: $disk"

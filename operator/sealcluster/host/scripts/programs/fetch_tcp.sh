@@ -1,5 +1,5 @@
 #!/bin/bash
-# Downloads over HTTP/1.0 with bash alone: fetch_tcp <host:port> <path> <file>. in/header contains the Authorization line.
+# Downloads over HTTP/1.0 with bash alone: fetch_tcp <host:port> <path> <file>. in/header contains further header lines.
 # Inputs: none
 host=${1%:*}
 host=${host#[}

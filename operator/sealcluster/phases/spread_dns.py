@@ -1,0 +1,52 @@
+"""Keep CoreDNS on two hosts.
+
+kubeadm's Deployment only prefers different Nodes, so both pods go to the first one that is Ready. A rule that requires them would leave a pod
+pending on a single host, and kubeadm would remove it with each upgrade. So the Deployment stays as it is, and one pod is evicted.
+"""
+
+from __future__ import annotations
+
+from sealcluster.core.facts import NodeFacts
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.quorum import etcd_state
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.names import CONTROL_PLANE_TAINTS
+
+MOVE = ActionType("move", "move a pod of CoreDNS to another host", Stops.PODS)
+TOLERATED = (*CONTROL_PLANE_TAINTS, "CriticalAddonsOnly")
+"""Taints that do not keep CoreDNS away."""
+
+
+class SpreadDns(Phase):
+    """A move that the scheduler or a disruption budget has refused is tried again only with more Nodes."""
+
+    name = "spread-dns"
+    title = "spreading CoreDNS"
+    changes_nodes = True
+    needs_texts = False
+
+    def plan(self, view: ClusterView) -> PhasePlan:
+        """Plans one move if all pods share a Node and another could take one. A Node that is being drained loses them anyway."""
+        crowded = view.cluster.crowded_dns
+        if crowded is None or not view.redundant or not etcd_state(view).healthy:
+            return PhasePlan()
+        node = view.cluster.nodes.get(crowded.node)
+        if node is None or node.unschedulable or _other_nodes(view, crowded.node) <= crowded.tried_with:
+            return PhasePlan()
+        return PhasePlan((Action(self.name, MOVE, why=f"all of them run on {node.name}"),))
+
+    async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Evicts the pod."""
+        crowded = view.cluster.crowded_dns
+        assert crowded is not None
+        await context.executor.workload.move_dns_pod(crowded, _other_nodes(view, crowded.node))
+
+
+def _other_nodes(view: ClusterView, crowded: str) -> int:
+    nodes = (view.node(h) for h in view.desired if h.name != crowded and not h.maintenance)
+    return sum(node is not None and _takes_dns(node) for node in nodes)
+
+
+def _takes_dns(node: NodeFacts) -> bool:
+    return node.ready and not node.unschedulable and all(key in TOLERATED for key, _, _ in node.taints)

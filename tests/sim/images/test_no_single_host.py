@@ -1,0 +1,132 @@
+"""With three control-plane hosts, neither pulls nor DNS depend on one of them."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from sealcluster.api.conditions import ConditionType as C
+from sealcluster.api.conditions import Reason
+from sealcluster.api.status import ConditionStatus
+from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.core.ops import FetchParts
+from sealcluster.core.state import StateRecord
+from sim.simulate import cluster, simulate
+from simulator.model import content_ops, etc_hosts
+from simulator.specs import upgraded
+
+HOSTS = ("m1", "m2", "m3", "w1")
+BOTH = ["control-plane", "registry"]
+
+
+def registries(sim):
+    """The content of each registry that runs."""
+    machines = (m for m in sim.model.machines.values() if m.units.active("registry"))
+    return {m.name: set(m.registry.served().links) for m in machines}
+
+
+def addresses(sim, name):
+    return [sim.model.network.at(address).name for address in etc_hosts.addresses(sim.machine(name).hosts_text, "sealos.hub")]
+
+
+def uploads(sim):
+    """Names of the hosts to which SealCluster itself sends anything from now on."""
+    seen = set()
+    sim.each.append(lambda report: seen.update(a.host for a in report.view.running.values() if a.upload))
+    return seen
+
+
+def test_a_worker_joins_through_a_copy_of_the_registry_while_its_first_host_is_off():
+    async def scenario(sim):
+        sent = uploads(sim)
+        await sim.settled()
+        assert sent == {"m1"}
+        assert registries(sim) == dict.fromkeys(("m1", "m2", "m3"), registries(sim)["m1"])
+        assert [addresses(sim, name) for name in HOSTS] == [["m1", "m2", "m3"]] * 4
+        assert len(set(sim.kube.dns_nodes)) == 2
+
+        sim.model.power_off(sim.machine("m1"))
+        found = (await sim.until(lambda r: r.view.hosts["m1"].error is not None, 120)).conditions[C.REGISTRY_AVAILABLE]
+        assert (found.status, found.message) == (ConditionStatus.TRUE, "served by m2, m3; m1 does not answer")
+        sim.submit(cluster(*HOSTS, "w2"))
+        await sim.until(lambda r: (node := r.view.cluster.nodes.get("w2")) is not None and node.ready, 900)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+def test_copies_and_coredns_follow_an_upgrade():
+    async def scenario(sim):
+        await sim.settled()
+        before = registries(sim)["m1"]
+        await sim.apply(upgraded(cluster(*HOSTS[:3])))
+        assert registries(sim)["m2"] == registries(sim)["m3"] == registries(sim)["m1"] != before
+        assert len(set(sim.kube.dns_nodes)) == 2
+        await sim.assert_new_operator_is_idle()
+
+    simulate(cluster(*HOSTS[:3]), scenario)
+
+
+def test_a_slow_copy_delays_neither_a_join_nor_ready(monkeypatch):
+    fetch = content_ops.fetch_parts
+
+    async def slowly(run, op: FetchParts):
+        await asyncio.sleep(900 if op.places else 0)
+        await fetch(run, op)
+
+    async def scenario(sim):
+        report = await sim.until(lambda r: r.ready, 600)
+        assert report.conditions[C.REGISTRY_AVAILABLE].message == "served by m1; the registry on m2 is not filled yet"
+        await sim.settled()
+        assert set(registries(sim)) == {"m1", "m2"}
+
+    monkeypatch.setattr(content_ops, "fetch_parts", slowly)
+    simulate(cluster("m1", "m2"), scenario)
+
+
+def test_a_named_registry_host_is_the_only_one_and_the_condition_says_when_it_is_off():
+    async def scenario(sim):
+        await sim.settled()
+        assert (list(registries(sim)), addresses(sim, "m1")) == (["w1"], ["w1"])
+        sim.model.power_off(sim.machine("w1"))
+        report = await sim.until(lambda r: r.conditions[C.REGISTRY_AVAILABLE].status is ConditionStatus.FALSE, 180)
+        found = report.conditions[C.REGISTRY_AVAILABLE]
+        assert (found.reason, found.message) == (Reason.REGISTRY_FAILED, "no host is known to serve the registry: w1 does not answer")
+
+    simulate(cluster("m1", "m2", "w1", roles={"w1": ["worker", "registry"]}), scenario)
+
+
+@pytest.mark.parametrize("named", [(), pytest.param(("m1", "m2"), marks=pytest.mark.thorough)])
+def test_a_cluster_of_an_earlier_release_is_left_alone_until_hosts_get_the_role(monkeypatch, named):
+    async def scenario(sim):
+        with monkeypatch.context() as earlier:
+            earlier.setattr(ObservedCluster, "redundant", False)
+            await sim.settled()
+            await sim.operators[-1].kill()
+        sim.management.state = replace(StateRecord.loads(sim.management.state), redundant=False).dumps()
+        sim.start()
+        await sim.settled()
+        await sim.assert_new_operator_is_idle()
+        assert (addresses(sim, "m3"), sim.kube.dns_evictions) == (["m1"], 0)
+
+        sent = uploads(sim)
+        await sim.apply(cluster(*HOSTS[:3], roles=dict.fromkeys(HOSTS[:3], BOTH)))
+        assert (list(registries(sim)), addresses(sim, "m3")) == (["m1", "m2", "m3"],) * 2
+        assert len(set(sim.kube.dns_nodes)) == 2
+        assert sent == set()
+
+    simulate(cluster(*HOSTS[:3], roles=dict.fromkeys(named, BOTH)), scenario)
+
+
+def test_coredns_is_evicted_only_where_that_can_help():
+    async def scenario(sim):
+        await sim.settled()
+        assert sim.kube.dns_evictions == 0
+        sim.kube.dns_pinned = True
+        await sim.apply(cluster("m1", "w1"))
+        await asyncio.sleep(300)
+        assert sim.kube.dns_evictions == 1
+        sim.kube.dns_pinned = False
+        await sim.apply(cluster("m1", "w1", "w2"))
+        assert len(set(sim.kube.dns_nodes)) == 2
+
+    simulate(cluster("m1"), scenario)
