@@ -38,7 +38,7 @@ from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
 from simulator.model import foreign
-from simulator.model.images import NEWER, ROOTFS
+from simulator.model.images import FLANNEL, NEWER, ROOTFS
 from simulator.model.machine import Machine
 from simulator.scenarios import Outcome, finish
 from simulator.simulation import Simulation, describe
@@ -65,6 +65,8 @@ FIRST_WITH_MOVES = 2000
 FIRST_WITH_FULL_ETCD = 3000
 FIRST_WITH_EVERYTHING = 10000
 """From this seed on, all operations are mixed, and a cluster may have built-in images or be adopted."""
+FIRST_WITH_POD_NETWORK = 20000
+"""From this seed on, clusters have the built-in pod network, for which Ready waits, and it breaks."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
 _ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION}|{APPROVE_ANNOTATION})=([^\s;]+)")
@@ -81,6 +83,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
         names = rng.choices(tuple(OPERATIONS | MOVES | SPACE | EDITS), k=rng.randrange(3, 6))
         if origin == ["adopt"] and rng.random() < 0.7:
             names.insert(rng.randrange(len(names)), "convert")
+        if seed >= FIRST_WITH_POD_NETWORK and origin != ["adopt"]:
+            names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
         return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
@@ -95,6 +99,8 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
     """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. Also counts its operations."""
     size, names = drawn(seed)
     spec, rng = specs.spec(*size, **SETTINGS), random.Random(f"details/{seed}")
+    if seed >= FIRST_WITH_POD_NETWORK:
+        spec = specs.spec(*size, **SETTINGS, images=[spec.dump()["images"][0], {"name": "cni", "ref": FLANNEL}])
     if "built-in" in names:
         spec = specs.spec(*size, **SETTINGS, images=[{"name": "kubernetes", "ref": f"kubernetes:{OLD_VERSION}"}, spec.dump()["images"][1]])
     outcome, counts = Outcome(seed), Counter(names)
@@ -106,7 +112,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | ORIGINS)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ORIGINS)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -171,6 +177,7 @@ class Administrator:
         """End all faults, and do what the status says until the cluster is Ready. Returns the condition with which it ends."""
         self._sim.model.note("REPAIR")
         await self.switch_on()
+        self._sim.model.control_planes.pod_network.closed_tunnels.clear()
         for host in self._spec["hosts"]:
             host["maintenance"] = False
         self._give_up_lost_hosts()
@@ -185,6 +192,9 @@ class Administrator:
 
     def _do_as_asked(self) -> None:
         report = self._report()
+        if report is not None and "`sealcluster retry`" in report.view.network.fault:
+            assert self._sim.desired is not None
+            self._sim.submit(self._sim.desired.spec, annotations=self._sim.desired.annotations, retry=self._new_value())
         for problem in report.problems if report is not None else ():
             if asked := dict(_ASKED.findall(problem.remedy)):
                 self._apply(asked)
@@ -447,6 +457,17 @@ class Administrator:
         self._sim.model.network.renumber([(self._sim.model.machine(host["name"]), host["address"]) for host in hosts])
         self._apply()
 
+    async def close_tunnel(self) -> None:
+        """A firewall in front of one host drops the pod network's packets until the repair."""
+        self._sim.model.control_planes.pod_network.closed_tunnels.add(self._rng.choice(self._spec["hosts"])["name"])
+
+    async def delete_network(self) -> None:
+        """Somebody deletes the DaemonSet of the pod network."""
+        kube = self._sim.model.kube_of(self._sim.state_id())
+        assert kube is not None
+        kube.network_deleted = True
+        await self.wait(120, until=lambda report: not report.ready)
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -479,6 +500,10 @@ EDITS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "remove-host": Administrator.remove_host,
     "lost-host": Administrator.lose_host,
     "second-address": Administrator.move_gently,
+}
+NETWORK: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "closed-tunnel": Administrator.close_tunnel,
+    "deleted-network": Administrator.delete_network,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

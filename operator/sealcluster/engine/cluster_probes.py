@@ -9,6 +9,7 @@ from dataclasses import replace
 from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.ports import Workload
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 
@@ -53,16 +54,6 @@ class ClusterProbes:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
         return facts
 
-    async def network_objects(self) -> NetworkObjects | None:
-        """Read the objects of the pod network; None if the API does not answer."""
-        if not self._known.cluster.reachable:
-            return None
-        try:
-            return await self._known.workload().network_objects()
-        except SealError as error:  # the next observation tries again
-            log.warning("reading the objects of the pod network: %s", error)
-            return None
-
     def _requests_due(self, facts: ClusterFacts) -> bool:
         """Kubelets ask for a certificate when they first start, and again months later. So this is True often only while nodes change."""
         now, ready = monotonic(), frozenset(name for name, node in facts.nodes.items() if node.ready)
@@ -105,3 +96,12 @@ class ClusterProbes:
                 blockers = ()
             found[name] = blockers
         return found
+
+
+async def network_objects(workload: Workload) -> NetworkObjects | None:
+    """Read the objects of the pod network; None if the API does not answer."""
+    try:
+        return await workload.network_objects()
+    except SealError as error:  # the next observation tries again
+        log.warning("reading the objects of the pod network: %s", error)
+        return None

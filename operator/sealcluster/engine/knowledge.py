@@ -57,6 +57,8 @@ class Knowledge:
     began: float = field(default_factory=monotonic)
     """Monotonic time at which this operator began to observe the cluster."""
     network: NetworkMonitor = field(default_factory=NetworkMonitor)
+    api_observed: bool = False
+    """True once `cluster` is the result of an observation."""
     retried_at: float | None = None
     """See `ObservedCluster`."""
     secrets: SecretCache = field(init=False)
@@ -89,12 +91,16 @@ class Knowledge:
         """Every host of the spec and of the inventory."""
         return tuple(dict.fromkeys([*(str(h.name) for h in self.desired.spec.hosts), *self.state.inventory]))
 
-    def workload(self) -> Workload:
-        """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address."""
+    def workload(self, *, on_record: bool = False) -> Workload:
+        """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address.
+
+        `on_record`: through those of the inventory, for when no host was observed yet.
+        """
         port = int(self.desired.spec.endpoint.port)
         view = self.control_plane_view()
         foreign = foreign_members(view)
-        hosts = [h for h in view.joined_control_plane if h.name not in foreign]
+        claimed = (h for h in view.hosts.values() if h.entry is not None and h.was_control_plane)
+        hosts = [h for h in (claimed if on_record else view.joined_control_plane) if h.name not in foreign]
         endpoints = [ApiServer(h.name, h.api_address, port) for h in hosts]
         address = self.desired.spec.endpoint.address
         if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):
@@ -104,10 +110,12 @@ class Knowledge:
 
     def network_verdict(self) -> NetworkVerdict:
         """Return whether the network works on the hosts that are at work now."""
-        self.network.follow(self.desired.spec, self.state, self.cluster, built_in=self._has_built_in_network())
+        if not self.api_observed:  # the first probes are under way, and an empty list of Nodes would discard them
+            return NetworkVerdict()
+        self.network.follow(self.desired.spec, self.state, self.cluster, built_in=self.has_built_in_network())
         return self.network.verdict()
 
-    def _has_built_in_network(self) -> bool:
+    def has_built_in_network(self) -> bool:
         """Return True if the built-in pod network was applied. The records tell that before any image is loaded."""
         spec, state = self.desired.spec, self.state
         images = next(iter(self.images.values()), ())

@@ -58,6 +58,14 @@ class _Host:
     streaks: dict[str, _Streak] = field(default_factory=dict)
     """By probed address."""
 
+    @property
+    def cut_off_since(self) -> float:
+        """Return since when none of its probes of other hosts has been answered; minus infinity if one is."""
+        remote = [finding for finding in self.findings if finding.destination]
+        if not remote or any(finding.outcome not in (Outcome.SILENT, Outcome.UNROUTED) for finding in remote):
+            return float("-inf")
+        return max(self.streaks[finding.address].since for finding in remote)
+
 
 @dataclass(frozen=True, slots=True)
 class Probe:
@@ -97,8 +105,10 @@ class NetworkMonitor:
         if before is not None and all(new is old for new, old in zip(inputs, before, strict=True)):
             return
         self._inputs, self._verdict = inputs, None
-        if before is not None and (before[1].restore, before[3]) != (state.restore, built_in):
+        if before is not None and before[1].restore != state.restore:
             self._forget_probes()
+        if before is not None and before[3] != built_in:
+            self._established = False
         ring = sorted(_hosts_at_work(spec, state, cluster))
         if ring != self._ring:
             self._established = self._established and self._places.keys() >= set(ring)
@@ -149,7 +159,7 @@ class NetworkMonitor:
         """Return True if the pod should be ready. On a Node that is not Ready, only its own error can be the cause."""
         assert self._inputs is not None
         entry = self._inputs[1].inventory.get(pod.node)
-        if entry is None or pod.node not in self._hosts:
+        if entry is None:
             return False
         return pod.node in self._places or (bool(pod.error) and not entry.drained and not entry.leaving)
 
@@ -314,13 +324,15 @@ class NetworkMonitor:
             hosts=tuple(hosts),
             unprobed=[name for name, host in hosts.items() if self._is_unprobed(host)],
             findings=[f for host in hosts.values() for f in host.findings if self._still_holds(f, host, hosts)],
-            unready_pods=[(pod, streak.lasting) for pod, streak in pods if streak is not None and self._counts(pod)],
+            unready_pods=[
+                (pod, streak.lasting) for pod, streak in pods if streak is not None and pod.node in self._hosts and self._counts(pod)
+            ],
             missing_is_lasting=_MISSING in self._pods and self._pods[_MISSING].lasting,
         )
         return judge(evidence, established=self._established)
 
     def _still_holds(self, finding: Finding, source: _Host, hosts: Mapping[str, _Host]) -> bool:
-        """Return False for the outcome of a probe whose target has changed or gone since."""
+        """Return False for the outcome of a probe whose target has changed, gone or been cut off since."""
         assert self._objects is not None
         if finding.target is Target.DNS:
             return finding.address == self._dns_address
@@ -328,7 +340,11 @@ class NetworkMonitor:
             return False
         if not finding.destination:
             return True
-        return finding.destination in hosts and hosts[finding.destination].changed_at <= source.probed_at
+        destination = hosts.get(finding.destination)
+        if destination is None or destination.changed_at > source.probed_at:
+            return False
+        is_outdated_answer = finding.outcome is Outcome.ANSWERED and destination.streaks and destination.cut_off_since > source.probed_at
+        return not is_outdated_answer
 
 
 def _hosts_at_work(spec: SealClusterSpec, state: StateRecord, cluster: ClusterFacts) -> Iterator[str]:

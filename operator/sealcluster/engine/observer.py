@@ -15,7 +15,7 @@ from sealcluster.core.plan import CONNECT, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
-from sealcluster.engine.cluster_probes import ClusterProbes
+from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
 from sealcluster.engine.connections import FirstHostKeys, remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
@@ -84,12 +84,20 @@ class Observer(Knowledge):
         await self.observe_cluster()
 
     async def observe_first(self) -> None:
-        """Observe everything for the first time. The control plane goes ahead, because its API tells the hosts what to probe."""
+        """Observe everything for the first time. The API goes ahead and tells the hosts what to probe, so each is asked once."""
         await self.load_records()
-        if self.state.init.initialized:
-            await self.observe_hosts(self.control_plane_view().hosts)
-            await self.observe_cluster()
+        if self.state.init.initialized and self.pki is not None and not self.desired.deleting:
+            await self._prepare_probes()
         await self.observe_all(records=False)
+
+    async def _prepare_probes(self) -> None:
+        """Read Nodes and network from the control-plane hosts on record. Nothing else is decided by that: they may have left the cluster."""
+        workload, began = self.workload(on_record=True), monotonic()
+        cluster = await workload.facts()
+        objects = await network_objects(workload) if cluster.reachable else None
+        if objects is not None:
+            self.network.follow(self.desired.spec, self.state, cluster, built_in=self.has_built_in_network())
+            self.network.saw_objects(objects, began)
 
     async def observe_hosts(self, names: Iterable[str]) -> None:
         """Observe these hosts side by side. A key that was accepted on first use is on record when this returns."""
@@ -230,7 +238,7 @@ class Observer(Knowledge):
         number = self._started
         facts = await self._probes.facts()
         if number > self._finished:  # one that began earlier may end later
-            self._finished, self.cluster = number, facts
+            self._finished, self.cluster, self.api_observed = number, facts, True
             for name, observation in self.observations.items():
                 observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
             await self._observe_network_objects()
@@ -240,7 +248,7 @@ class Observer(Knowledge):
         began, retried_at = monotonic(), self.retried_at
         if retried_at is None and not self.network.objects_due(began):
             return
-        objects = await self._probes.network_objects()
+        objects = await network_objects(self.workload()) if self.cluster.reachable else None
         if objects is None:
             return
         self.network.saw_objects(objects, began)

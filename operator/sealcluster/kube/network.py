@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -25,6 +26,10 @@ STOPPED = 143
 """Exit code of a container that the kubelet has asked to end."""
 MAX_TEXT = 300
 """Characters of a name or line that may reach the status. Tenants control them."""
+
+LOG_LINES = 20
+_ERROR_LINE = re.compile(r"^[EF]\d{4} |^panic: |\blevel=(error|fatal)\b|\[(ERROR|FATAL)\]")
+"""Errors in the formats of klog, Go's runtime, logrus and Calico."""
 
 Object = Mapping[str, Any]
 
@@ -112,13 +117,20 @@ def pod_error(pod: Object) -> tuple[str, str]:
 
 
 async def _last_line(client: KubeClient, namespace: str, pod: str, container: str) -> str:
-    query = urlencode({"container": container, "tailLines": 1, "limitBytes": 4096})
+    query = urlencode({"container": container, "tailLines": LOG_LINES, "limitBytes": 65536})
     try:
         output = await client.raw(f"{PODS.path(namespace, pod, 'log')}?{query}", attempts=1)
     except SealError as error:
         log.info("reading the log of %s/%s: %s", namespace, pod, error)
         return "its log cannot be read"
-    return _text(output.decode(errors="replace")) or "it printed nothing"
+    return last_error(output.decode(errors="replace"))
+
+
+def last_error(log_text: str) -> str:
+    """Return the last line that reports an error, else the last one. flanneld ends with lines about its shutdown."""
+    lines = [line for line in log_text.splitlines() if line.strip()]
+    errors = [line for line in lines if _ERROR_LINE.search(line)]
+    return _text((errors or lines or ["it printed nothing"])[-1])
 
 
 def _text(value: object) -> str:

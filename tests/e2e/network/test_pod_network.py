@@ -35,6 +35,11 @@ def here(module_managed):
     return here
 
 
+@pytest.fixture(autouse=True)
+def ready_before(here):
+    here.ready(seconds=180)
+
+
 def named_fault(here, limit):
     """Waits until the network is the reason why the cluster is not Ready, and returns the message."""
     began = time.monotonic()

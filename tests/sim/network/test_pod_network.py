@@ -78,6 +78,33 @@ def test_each_fault_is_named_within_90_seconds_and_ready_returns_without_it():
     simulate(cluster(*FOUR, images=images()), scenario)
 
 
+def test_earlier_answers_of_a_host_do_not_hide_that_it_is_cut_off():
+    async def scenario(sim):
+        await sim.settled()
+        observer = sim.operators[-1].engine._observer
+        observer.network._hosts["w2"].probed_at -= 60  # its probe is due before those of the others
+        pods(sim).closed_tunnels.add("w2")
+        await observer.observe_hosts(["w2"])
+        assert await alarm(sim, 40) == "w2 reaches no pod on other hosts: is 8472/udp open?"
+        pods(sim).closed_tunnels.clear()
+
+    simulate(cluster("m1", "w1", "w2", images=images()), scenario)
+
+
+def test_a_new_operator_probes_with_its_first_command_on_each_host():
+    async def scenario(sim):
+        await sim.settled()
+        await sim.operators[-1].kill()
+        sim.model.ledger.calls.clear()
+        first = []
+        sim.each.append(lambda report: first.append((dict(sim.model.ledger.calls), report.view.network.works)))
+        sim.start()
+        await sim.settled()
+        assert first[0] == (dict.fromkeys(FOUR, 1), True)
+
+    simulate(cluster(*FOUR, images=images()), scenario)
+
+
 def test_a_cluster_is_not_created_before_its_network_works():
     async def scenario(sim):
         pods(sim).small_packets_only.add("w1")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.kube.network import pod_error
+from sealcluster.kube.network import last_error, pod_error
 
 CRASHED = {"terminated": {"exitCode": 1, "reason": "Error"}}
 
@@ -24,3 +24,10 @@ def test_the_error_of_a_pod(container, expected):
     pod = {"metadata": {}, "status": {"containerStatuses": [{"name": "agent", **container}]}}
     assert pod_error(pod) == expected
     assert pod_error({**pod, "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}) == ("", "")
+
+
+def test_the_last_error_of_a_log_goes_before_its_last_line():
+    error = "E1226 23:05:04.951 1 main.go:341] Error fetching backend: unknown backend type: pigeon"
+    assert last_error(f"{error}\nI1226 23:05:04.952 1 main.go:518] Stopping shutdownHandler...\n") == error
+    assert last_error("starting\nno such interface\n\n") == "no such interface"
+    assert last_error("") == "it printed nothing"
