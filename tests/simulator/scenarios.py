@@ -21,6 +21,7 @@ from sealcluster.core.backup_content import object_name
 from sealcluster.core.state import EncryptionRecord
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.etcd_snapshots import request_served
+from sealcluster.rules.etcd_snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
 from simulator.effects import SIDES, CrashAt
@@ -234,7 +235,12 @@ async def take_snapshots(sim: Simulation) -> str:
     assert sim.desired is not None
     sim.submit(sim.desired.spec, annotations={SNAPSHOT_ANNOTATION: "now"})
     machines = [sim.model.machine(str(host.name)) for host in sim.desired.spec.control_plane()]
-    await sim.until(lambda _: all(machine.snapshots for machine in machines), PATIENCE)
+
+    def served(machine: Machine) -> bool:
+        entry = machine.journal.get(REQUESTED_JOB)
+        return entry is not None and entry.state == "done"
+
+    await sim.until(lambda _: all(map(served, machines)), PATIENCE)
     return f"{machines[0].name}/{machines[0].snapshots[0].revision}"
 
 

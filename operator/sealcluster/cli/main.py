@@ -45,7 +45,7 @@ GROUPS = {
     "Back up and recover": {
         "snapshots": "List or take snapshots of etcd.",
         "restore": "Restore etcd from a snapshot.",
-        "recover": "Bring back the records of a cluster from a backup.",
+        "recover": "Bring back lost records from a backup or from a host.",
         "take-over": "Manage a cluster whose hosts have seen newer records.",
     },
     "Get help": {

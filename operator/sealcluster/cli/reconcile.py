@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 import typer
@@ -23,8 +23,12 @@ from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
+from sealcluster.rules.etcd_snapshots import without_snapshot
+from sealcluster.rules.host_removal import what_is_left
+from sealcluster.rules.lost_records import former_cluster
 from sealcluster.status.builder import History
 from sealcluster.status.conditions import moment, timestamp
 from sealcluster.status.preflight_report import all_checks, dumps
@@ -59,13 +63,23 @@ def apply_request(
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
 
-def converge_annotated(context: Context, command: str, records: Records, annotations: Mapping[str, str], wait: WaitOptions) -> None:
-    """Runs the engine with annotations that ask for something once, then exits with a code that tells the result."""
+def converge_annotated(
+    context: Context, command: str, records: Records, annotations: Mapping[str, str], wait: WaitOptions, *, without: Sequence[str] = ()
+) -> None:
+    """Runs the engine with annotations that ask for something once, then exits with a code that tells the result.
+
+    `without`: lost hosts to remove from the spec first.
+    """
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         cluster = records.require_applied()  # another command may have changed it while this one asked the user
         _refuse_deleting(cluster)
+        if without:
+            spec = cluster.spec.model_copy(update={"hosts": tuple(host for host in cluster.spec.hosts if host.name not in without)})
+            cluster = with_generation(cluster, cluster.model_copy(update={"spec": spec}))
         _check_lost_hosts(context, records, cluster, wait)
+        if without:
+            records.store_applied(cluster)
         report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
@@ -86,10 +100,20 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions, annota
             raise typer.Exit(errors.BLOCKED)
         context.environment.run(records.management.purge())
         records.remove()
-    uncleaned = ", ".join(name for name, entry in state.inventory.items() if entry.foreign) if state else ""
-    hosts = f"its hosts are reset, but the former tool's files stay on {uncleaned}" if uncleaned else "its hosts are clean"
-    hosts = "the cluster runs on without SealCluster" if report.view.adopted else hosts
-    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed")
+    hosts = what_is_left(report.view, state.inventory if state else {})
+    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed", _how_to_clean(report.view))
+
+
+def _how_to_clean(view: ClusterView) -> str:
+    """Returns what to do about hosts that the deleted records did not cover; empty if there are none."""
+    host = next((h for h in view.control_plane if h.claimed), None)
+    return "" if host is None else f"if the records of that cluster are lost, get them back, then delete it: {_recover_command(view, host)}"
+
+
+def _recover_command(view: ClusterView, host: HostView) -> str:
+    name = "" if view.name == "default" else f" --name {view.name}"
+    port = f":{host.spec.port}" if host.spec is not None and host.spec.port else ""
+    return f"sealcluster recover --from-host {host.address}{port}{name}"
 
 
 def generation(cluster: SealCluster | None) -> int:
@@ -175,6 +199,13 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     _store_preflight(records, report)
     if output is not Format.TEXT:
         emit(to_manifest(cluster, status), output)
+    for problem in report.housekeeping_problems if report.ready or report.assessment.paused else ():
+        print_message(f"warning: {problem.message}", remedy_after_stop(problem.remedy))
+    if report.ready and (names := without_snapshot(report.view)):
+        print_message(
+            f"warning: {', '.join(names)} {'has' if len(names) == 1 else 'have'} no snapshot of etcd",
+            f"try again, which also shows why: sealcluster snapshots {cluster.name} --take",
+        )
     if report.ready:
         records.settle()
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
@@ -222,6 +253,11 @@ def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
     """Returns the message, the remedy and the failed step's last lines for a command that ended before the cluster was Ready."""
     for error in immutable_changes(report):
         return f"stopped: {error}", "apply the manifest without this change", []
+    if (host := former_cluster(report.view)) is not None:
+        text = (
+            f"stopped: {host.name} ({host.address}) belongs to another SealCluster, or to one whose records are lost; nothing was changed"
+        )
+        return text, f"choose other machines or, if the records are lost, get them back: {_recover_command(report.view, host)}", []
     if report.assessment.paused:
         return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
     first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)

@@ -17,6 +17,7 @@ from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.rules.host_removal import ineffective_acknowledgement
+from sealcluster.rules.lost_records import former_cluster
 
 
 def annotated(cluster: SealCluster, annotations: Mapping[str, str]) -> SealCluster:
@@ -79,7 +80,7 @@ async def converge(desired: Desired, ports: Ports, listener: Callable[[Report], 
     timeout = asyncio.timeout(within)
     try:
         async with timeout:
-            return await engine.run(is_finished)
+            return await run_to_end(engine, is_finished)
     except TimeoutError:
         if not timeout.expired():
             raise
@@ -90,10 +91,18 @@ async def converge(desired: Desired, ports: Ports, listener: Callable[[Report], 
         ) from None
 
 
+async def run_to_end(engine: Engine, until: Callable[[Report], bool]) -> Report:
+    """Runs the engine, then its closing actions. Those that fail are among the report's problems of housekeeping."""
+    report = await engine.run(until)
+    return replace(report, housekeeping_problems=(*report.housekeeping_problems, *await engine.close()))
+
+
 def is_finished(report: Report) -> bool:
     """Returns True if the command has nothing left to wait for."""
     if report.view.deleting:
         return report.released or _needs_user(report)
+    if former_cluster(report.view) is not None:
+        return True
     if saving_keys(report.view) or (report.ready and copying(report.view)):
         return False
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))

@@ -422,7 +422,7 @@ class Reconciler:
                 self._changed.set()
                 return
             self._purged = True
-            await self._events.normal("Released", "all hosts were cleaned and verified")
+            await self._events.normal("Released", "no host belongs to this SealCluster any more")
             await self._release()
         elif isinstance(error, Fenced):
             self._superseded(error.message)

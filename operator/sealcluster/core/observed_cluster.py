@@ -281,6 +281,11 @@ class ObservedCluster:
         return self.state.init.initialized
 
     @property
+    def by_operator(self) -> bool:
+        """True if an operator manages the cluster; False for the command line, where nothing runs between two commands."""
+        return self.keeps_annotations
+
+    @property
     def adopted(self) -> bool:
         """True for a cluster that another tool has made, from before it is on record until its conversion begins."""
         return not self.state.converted and (self.state.adopted or (bool(self.spec.adopt) and not self.state.inventory))

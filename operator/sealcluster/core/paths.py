@@ -10,6 +10,11 @@ ADDRESS_UNIT = "sealcluster-address"
 ADDRESS_FILES = ("/var/lib/sealcluster/address.sh", f"/etc/systemd/system/{ADDRESS_UNIT}.service")
 """Its script and its unit file."""
 
+SNAPSHOT_TIMER = "sealcluster-snapshot.timer"
+"""Takes snapshots of etcd on the control-plane hosts of a cluster that no operator manages."""
+RECORDS_COPY = "/var/lib/sealcluster/records.json"
+"""The copy of its records on these hosts."""
+
 MANIFESTS = "/etc/kubernetes/manifests"
 API_SERVER_MANIFEST = "kube-apiserver.yaml"
 ETCD_MANIFEST = "etcd.yaml"

@@ -25,6 +25,8 @@ KEPT_GENERATIONS = 32
 MAINTENANCE = "maintenance"
 KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
+UNKNOWN_MACHINE = "unknown"
+"""Machine ID of a host that did not answer when the records were rebuilt from other hosts."""
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
 
@@ -246,6 +248,9 @@ class StateRecord(Record):
     redundant: bool = False
     """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Clusters of earlier releases get it when a
     second host is given the role registry."""
+    safeguards: bool = False
+    """True if control-plane hosts take a first snapshot at once, and get `rules.safeguards` from commands. Recorded like `hardened`. Other
+    clusters get it with `sealcluster snapshots --schedule`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False
@@ -317,6 +322,11 @@ class StateRecord(Record):
         """A copy in which the host is drained for this reason, or at work ("")."""
         entry = self.inventory.get(name)
         return self if entry is None else self.with_host(replace(entry, drained=why))
+
+    def with_machine(self, name: str, machine_id: str, host_key: str) -> StateRecord:
+        """A copy that knows which machine this host is."""
+        entry = self.inventory.get(name)
+        return self if entry is None else self.with_host(replace(entry, machine_id=machine_id, host_key=host_key))
 
     def without_host(self, name: str) -> StateRecord:
         """A copy without this host. If its `kubeadm init` is not known to have succeeded, another host may make the next attempt."""

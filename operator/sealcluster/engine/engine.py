@@ -12,11 +12,11 @@ from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import SealError
-from sealcluster.core.plan import Action, PhasePlan
+from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.requests import with_approval
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.engine.action_results import ActionResults
+from sealcluster.engine.action_results import CONFLICTS, ActionResults
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.budgets import Budgets, Limits
@@ -171,6 +171,18 @@ class Engine:
             await self._resolver.release()
             if self._scheduler.fenced is None:
                 await self._failure_log.flush()
+
+    async def close(self) -> tuple[Problem, ...]:
+        """Do what the phases leave to the end of a command, after `run`. Returns what has failed."""
+        failures, tried = self._observer.failures, set[str]()
+        for _ in range(CONFLICTS):  # an action that met a conflict is planned again, and the last conflict counts as a failure
+            view = self._observer.view({})
+            actions = [a for phase in self._planner.phases.values() for a in phase.closing(view) if a.key not in failures]
+            tried |= {action.key for action in actions}
+            await self._scheduler.finish(view, actions)
+            if self._scheduler.fenced is not None:
+                raise self._scheduler.fenced
+        return tuple(failure.problem for key, failure in failures.items() if key in tried)
 
     def _accept(self, record: StateRecord) -> StateRecord:
         desired = self._wanted

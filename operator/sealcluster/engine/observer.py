@@ -9,10 +9,12 @@ from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy
 from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
+from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
@@ -205,9 +207,16 @@ class Observer(Knowledge):
         observation.error, observation.failures, observation.retry_at = None, 0, 0.0
         observation.track_pods(now)
         check_host_certificates(self, name, observation)
-        ours = observation.facts.owner is not None and observation.facts.owner.cluster_id == self.state.cluster_id
-        if ours and observation.facts.fence > self.state.fence:
-            await self.state_store.raise_fence(observation.facts.fence)
+        if facts.owner is not None and facts.owner.cluster_id == self.state.cluster_id:
+            await self._catch_up(name, facts, observation.host_key)
+
+    async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
+        """Record what a host of ours shows and recovered records lack."""
+        if facts.fence > self.state.fence:
+            await self.state_store.raise_fence(facts.fence)
+        entry = self.state.inventory.get(name)
+        if entry is not None and entry.machine_id == UNKNOWN_MACHINE and not self.state_store.read_only:
+            await self.state_store.update(lambda state: state.with_machine(name, facts.machine_id, host_key))
 
     def _failed(self, name: str, observation: Observation, error: SealError, number: int, now: float) -> None:
         observation.finished = number

@@ -85,6 +85,10 @@ class Scheduler:
             by_host.setdefault(action.host, []).append(action)
             self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
 
+    async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
+        """Carry out these actions side by side, after all others were stopped."""
+        await asyncio.gather(*(self._apply(view, action) for action in actions))
+
     def _blocked_by_job(self, view: ClusterView, action: Action, ours: Sequence[Action]) -> bool:
         """True if an orphaned job blocks this action: one of an earlier operator, or one whose connection was lost.
 

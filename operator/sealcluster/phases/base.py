@@ -162,6 +162,10 @@ class Phase(ABC):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one action of this phase's plan."""
 
+    def closing(self, view: ClusterView) -> tuple[Action, ...]:
+        """Return the housekeeping that a command does last, also in a paused cluster."""
+        return ()
+
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Hosts to observe again after this action. `view` gathers the current view: thousands of actions must not do that each."""
         return (action.host,) if action.host else ()

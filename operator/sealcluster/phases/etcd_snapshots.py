@@ -1,7 +1,7 @@
 """Snapshots of etcd. Every control-plane host takes its own, so that a dead machine costs none of the others.
 
-Housekeeping: it never changes Ready, and begins at its time, not when an operator starts. Hosts take turns, because a snapshot keeps etcd's
-disk busy.
+Ready waits for a host's first one. All others are housekeeping: they never change Ready, and begin at their time, not when an operator starts.
+Hosts take turns, because a snapshot keeps etcd's disk busy. Between commands, a timer on each host takes them (`rules.safeguards`).
 """
 
 from __future__ import annotations
@@ -12,10 +12,8 @@ from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images import version_numbers
-from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.ops import Job, TakeSnapshot
-from sealcluster.core.plan import Action, PhasePlan, Problem, action_key
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, action_key
 from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -23,24 +21,30 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.etcd_restore import parse_request, snapshot_of
 from sealcluster.rules.etcd_snapshots import (
     BEFORE_UPDATE_JOB,
-    DAY,
     KEYS_JOB,
     REQUESTED_JOB,
     SCHEDULED_JOB,
     SNAPSHOT_JOBS,
     TAKE,
+    TAKE_FIRST,
     after_new_keys,
     before_update,
     healthy,
+    newest_version,
     open_request,
+    ready_waits_for,
+    spared,
+    timer_failed,
     why_due,
 )
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 from sealcluster.rules.requests import requested
+from sealcluster.rules.safeguards import REMOVAL, SAFEGUARDS_JOB, lacking, must_remove, safeguards_job
 
 TIMEOUT = 3600.0
-WAY_BACK = 7 * DAY
-"""Seconds after the end of an upgrade for which the snapshots from before it stay."""
+SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and copy the records", Stops.NOTHING)
+REMOVE_SAFEGUARDS = ActionType("remove-safeguards", "remove the timer for snapshots and the copy of the records", Stops.NOTHING)
+QUEUE = "snapshots"
 
 
 class EtcdSnapshots(Phase):
@@ -51,20 +55,41 @@ class EtcdSnapshots(Phase):
     installs = False
     needs_texts = False
     needs_records = False
-    parallel_jobs = SNAPSHOT_JOBS
+    parallel_jobs = SNAPSHOT_JOBS | {SAFEGUARDS_JOB}
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """One host after another. A host that fails or does not answer keeps no other one waiting."""
         due = {h.name: why for h in view.joined_control_plane if not h.leaving and (why := why_due(view, h))}
+        first = [name for name in due if ready_waits_for(view, view.hosts[name])]
+        actions = [
+            Action(self.name, TAKE_FIRST, name, due.pop(name), job=_job(view, view.hosts[name]).step, parallel=QUEUE) for name in first
+        ]
         running = (name for name in due if self.key(name, TAKE) in view.running_keys)
         turn = next(running, None) or next((name for name in due if self._ready(view, view.hosts[name])), "")
-        actions = []
         for name, why in due.items():
             waiting_for = "" if name == turn else f"the snapshot on {turn}" if turn else "etcd to be healthy, or its next attempt"
             step = _job(view, view.hosts[name]).step
-            actions.append(Action(self.name, TAKE, name, why, waiting_for, job=step, parallel="snapshots", housekeeping=True))
+            actions.append(Action(self.name, TAKE, name, why, waiting_for, job=step, parallel=QUEUE, housekeeping=True))
         unhealthy = [name for name in due if open_request(view, view.hosts[name]) and not healthy(view.hosts[name])]
-        return PhasePlan(tuple(actions), tuple(self._unhealthy(name) for name in unhealthy))
+        problems = [self._unhealthy(name) for name in unhealthy]
+        for host in view.joined_control_plane:
+            if must_remove(view, host):
+                actions.append(self._safeguards(REMOVE_SAFEGUARDS, host, why="an operator manages the cluster"))
+            elif timer_failed(host) and not view.by_operator:
+                problems.append(self._timer_failed(view, host))
+        return PhasePlan(tuple(actions), tuple(problems))
+
+    def closing(self, view: ClusterView) -> tuple[Action, ...]:
+        """The hosts must go on by themselves."""
+        return tuple(self._safeguards(SET_SAFEGUARDS, host, why="nothing runs between commands") for host in lacking(view))
+
+    def _safeguards(self, kind: ActionType, host: HostView, *, why: str) -> Action:
+        return Action(self.name, kind, host.name, why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)
+
+    def _timer_failed(self, view: ClusterView, host: HostView) -> Problem:
+        text = f"taking a snapshot of etcd on {host.name}: the last attempt of its timer has failed"
+        remedy = f"try it now, which also shows why: sealcluster snapshots {view.name} --take"
+        return Problem(Reason.SNAPSHOT_FAILED, text, host.name, self.name, remedy, terminal=False, housekeeping=True)
 
     def _ready(self, view: ClusterView, host: HostView) -> bool:
         failure = view.failures.get(self.key(host.name, TAKE))
@@ -77,7 +102,11 @@ class EtcdSnapshots(Phase):
         )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Take the snapshot and prove it."""
+        """Take the snapshot and prove it, or change the host's safeguards."""
+        if action.job == SAFEGUARDS_JOB:
+            job = REMOVAL if action.type is REMOVE_SAFEGUARDS else safeguards_job(view, view.hosts[action.host])
+            await context.executor.run(action.host, job, reason=Reason.SNAPSHOT_FAILED)
+            return
         if open_request(view, view.hosts[action.host]):
             await context.executor.update_state(lambda state: _with_request(view, state))
         await context.executor.run(action.host, _job(view, view.hosts[action.host]), reason=Reason.SNAPSHOT_FAILED)
@@ -97,24 +126,6 @@ def request_served(view: ClusterView) -> bool:
     return all(not open_request(view, h) or action_key(ETCD_SNAPSHOTS, h.name, TAKE) in view.failures for h in hosts)
 
 
-def _version(view: ClusterView) -> str:
-    """The newest Kubernetes version that has written to etcd. Only a control plane of this version or a newer one can read everything."""
-    hosts = (h for h in view.joined_control_plane if h.facts is not None)
-    return max([view.running_version, *map(view.version_of, hosts)], key=version_numbers)
-
-
-def _spared(view: ClusterView, host: HostView) -> tuple[int, ...]:
-    """The newest snapshot from before each upgrade of the last days: the control plane can return to it."""
-    assert host.facts is not None
-    upgrades = ((h, h.facts.journal.get(UPGRADE_JOB)) for h in view.joined_control_plane if h.facts is not None)
-    if not (
-        view.updates.outdated or view.updates.ahead or any(entry and view.clock_of(h) - entry.time < WAY_BACK for h, entry in upgrades)
-    ):
-        return ()
-    newest = {s.version: s.number for s in reversed(host.facts.snapshots) if s.version != _version(view)}
-    return tuple(sorted(newest.values()))
-
-
 def _wanted(view: ClusterView, host: HostView) -> tuple[int, ...]:
     """The snapshot that a restore is about to use, if this host has it."""
     running = view.state.restore.request if view.state.restore.running else ""
@@ -128,7 +139,7 @@ def _job(view: ClusterView, host: HostView) -> Job:
     newest = host.facts.snapshots[0].number if host.facts.snapshots else 0
     # Newer records may keep more of them.
     keep = max(view.spec.etcd.snapshots.keep, len(host.facts.snapshots) if view.hold is not None else 0)
-    op = TakeSnapshot(_version(view), keep, (*_spared(view, host), *_wanted(view, host)))
+    op = TakeSnapshot(newest_version(view), keep, (*spared(view, host), *_wanted(view, host)))
     if request:
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := after_new_keys(view, host):

@@ -139,6 +139,7 @@ class InitControlPlane(Phase):
                     hardened=bool(view.pki and view.pki.encryption),  # the authorities of an earlier release came without
                     balanced=True,
                     redundant=view.redundant,
+                    safeguards=True,
                 )
 
             view = replace(view, state=await context.executor.update_state(count))

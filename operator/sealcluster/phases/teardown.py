@@ -57,7 +57,7 @@ class Teardown(Phase):
             return Action(self.name, CLEAN, host.name, "the cluster is being deleted", waiting_for, job=CLEAN_JOB)
         foreign = host.facts is not None and host.facts.owner is not None
         job = "" if foreign else running_job(host)
-        why = "it belongs to another cluster now" if foreign else "it is clean"
+        why = "it belongs to another cluster now" if foreign else "it no longer belongs to this cluster"
         return Action(self.name, RELEASE, host.name, why, f"its job {job} to end" if job else "", watch=(host.name,))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

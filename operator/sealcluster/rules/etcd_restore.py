@@ -20,14 +20,23 @@ RESTORE_JOB = "etcd-restore"
 START_JOB = "etcd-restore-start"
 RESUME_JOB = "etcd-restore-resume"
 
+OWN_DATA = "data"
+"""In a request, in the place of a revision: the data that the host's member of etcd has now."""
+
 _NOTHING_REPLACED = (1, 66)
 """Exit codes with which RESTORE_JOB fails before it changes etcd's data."""
 
 
 def parse_request(request: str) -> tuple[str, int]:
-    """Host and revision in ``<host>/<revision>``. Anything after an ``@`` only makes the request a new one."""
+    """Host and revision in ``<host>/<revision>``. Anything after an ``@`` only makes the request a new one.
+
+    The revision is 0 for `OWN_DATA`, and -1 if it is no revision.
+    """
     host, _, revision = request.partition("@")[0].strip().rpartition("/")
-    return host, int(revision) if revision.isascii() and revision.isdigit() and len(revision) < 20 else -1
+    if revision == OWN_DATA:
+        return host, 0
+    is_number = revision.isascii() and revision.isdigit() and len(revision) < 20
+    return host, (int(revision) if is_number else 0) or -1
 
 
 def source_of(view: ClusterView, request: str) -> HostView | None:
@@ -36,8 +45,10 @@ def source_of(view: ClusterView, request: str) -> HostView | None:
 
 
 def snapshot_of(view: ClusterView, request: str) -> Snapshot | None:
-    """The snapshot, if its host answers and has it."""
+    """The snapshot, if its host answers and has it. A member's own data count as one that is taken now."""
     host = source_of(view, request)
+    if host is not None and host.facts is not None and host.was_control_plane and parse_request(request)[1] == 0:
+        return Snapshot(number=0, time=view.clock_of(host), revision=0, size=0, version=view.version_of(host))
     snapshots = host.facts.snapshots if host is not None and host.facts is not None else ()
     return next((s for s in snapshots if s.revision == parse_request(request)[1]), None)
 

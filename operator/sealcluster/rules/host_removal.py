@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import ObservedMember
@@ -10,7 +12,7 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import is_served, unused_value, with_served
-from sealcluster.core.state import StateRecord
+from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 
 REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}", Stops.MEMBER)
@@ -127,6 +129,36 @@ def differences(view: ClusterView) -> dict[str, str]:
         )
         found[name] = f"{name} {state}: {', '.join(lines[:SHOWN])}{more}"
     return found
+
+
+def what_is_left(view: ClusterView, inventory: Mapping[str, InventoryEntry]) -> str:
+    """Says what a finished deletion has left on the hosts, by their last observation. `inventory`: that from before it."""
+    if view.adopted:
+        return "the cluster runs on without SealCluster"
+    hosts = {name: HostView(name) for name in inventory} | dict(view.hosts)
+    given_up = {name for name, _ in _acknowledgements(view)}
+    groups: dict[str, list[str]] = {}
+    for name, host in hosts.items():
+        groups.setdefault(_remains(host, inventory.get(name), given_up=name in given_up), []).append(name)
+    clean = groups.pop("", [])
+    if not groups:
+        return "its hosts are clean"
+    others = ["the other hosts are clean"] if clean else []
+    return "; ".join([*(text.format(", ".join(names)) for text, names in groups.items()), *others])
+
+
+def _remains(host: HostView, entry: InventoryEntry | None, *, given_up: bool) -> str:
+    """What is to be said of a host after the deletion, with a place for its name; empty if it is clean."""
+    other_machine = host.facts is not None and entry is not None and host.facts.machine_id != entry.machine_id
+    if (host.facts is None and (entry is None or given_up)) or other_machine:
+        return "{} could not be reached for cleaning"
+    if host.claimed:
+        return "nothing was changed on {}, where another SealCluster runs"
+    if entry is not None and entry.foreign:
+        return "the former tool's files stay on {} after the reset"
+    if host.facts is not None and host.facts.leftovers:
+        return "nothing was changed on {}, where files of Kubernetes remain"
+    return ""
 
 
 def lost(view: ClusterView, host: HostView, phase: str) -> Problem:

@@ -18,6 +18,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.etcd_restore import (
     ETCD_RESTORE,
+    OWN_DATA,
     can_abort,
     control_plane_on_record,
     members,
@@ -126,14 +127,18 @@ def newer_kubelet(view: ClusterView) -> str:
 
 
 # --- problems that only a person can solve ----------------------------------------------------------------------------
-def lost_quorum(view: ClusterView) -> tuple[Problem, ...]:
+def lost_quorum(view: ClusterView, patience: float = LOST_AFTER) -> tuple[Problem, ...]:
     """The problem of a cluster whose API is down because half of its control-plane hosts or more are lost."""
-    total, lost = len(control_plane_on_record(view)), _lost(view)
+    total, lost = len(control_plane_on_record(view)), _lost(view, patience)
     if view.cluster.reachable or not lost or 2 * len(lost) < total:
         return ()
     names = ", ".join(h.name for h in lost)
     text = f"etcd has lost its quorum: {len(lost)} of {total} control-plane hosts do not answer ({names})"
-    return (Problem(Reason.ETCD_UNHEALTHY, text, phase=ETCD_RESTORE, remedy=_restore_another(view, lost), cluster=True),)
+    survivor = _survivor(view)
+    runs = survivor is not None and survivor.facts is not None and survivor.facts.etcd is not None
+    # A member that still runs has later data than any of its snapshots.
+    remedy = _restore_without(view, lost, f"{survivor.name}/{OWN_DATA}") if survivor and runs else _restore_another(view, lost)
+    return (Problem(Reason.ETCD_UNHEALTHY, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
 def second_cluster(view: ClusterView) -> tuple[Problem, ...]:
@@ -181,7 +186,7 @@ def source_given_up(view: ClusterView, source: HostView) -> tuple[Problem, ...]:
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
-def _lost(view: ClusterView) -> list[HostView]:
+def _lost(view: ClusterView, patience: float = LOST_AFTER) -> list[HostView]:
     """Control-plane hosts that have been out of reach for so long that they do not just reboot.
 
     None while no host at all answers: the operator's own network may be down.
@@ -189,16 +194,29 @@ def _lost(view: ClusterView) -> list[HostView]:
     if all(h.facts is None for h in view.hosts.values()):
         return []
     silent = (h for h in control_plane_on_record(view) if out_of_reach(h))
-    return [h for h in silent if h.unreachable_for >= LOST_AFTER or replaced(h) or acknowledged(view, h)]
+    return [h for h in silent if h.unreachable_for >= patience or replaced(h) or acknowledged(view, h)]
 
 
 def _restore_another(view: ClusterView, lost: Iterable[HostView], revision: float = math.inf) -> str:
     """The remedy that restores the newest usable snapshot that is left, up to this revision if there is one."""
     other = _other_snapshot(view, revision)
+    if not other and (survivor := _survivor(view)) is not None:
+        other = f"{survivor.name}/{OWN_DATA}"
     if not other:
         command = "sealcluster recover BACKUP --identity FILE --rebuild"
         return f"{BRING_BACK}, build the control plane again from a backup: {command}"
     return _restore_without(view, lost, other)
+
+
+def _survivor(view: ClusterView) -> HostView | None:
+    """The member whose data are most likely the latest: one that runs, and of those the one with the newest snapshot."""
+
+    def rank(host: HostView) -> tuple[bool, int]:
+        assert host.facts is not None
+        return host.facts.etcd is not None, max((snapshot.revision for snapshot in host.facts.snapshots), default=0)
+
+    answering = (h for h in members(view) if h.facts is not None and not out_of_reach(h) and not h.leaving)
+    return max((h for h in answering if h.name not in foreign_members(view)), key=rank, default=None)
 
 
 def _other_snapshot(view: ClusterView, revision: float) -> str:
@@ -206,7 +224,7 @@ def _other_snapshot(view: ClusterView, revision: float) -> str:
     snapshots = [(s.revision, h.name) for h in hosts if h.facts for s in h.facts.snapshots if is_readable(view, s)]
     if not snapshots:
         return ""
-    number, name = max((s for s in snapshots if s[0] <= revision), default=min(snapshots))
+    number, name = max((s for s in snapshots if s[0] <= (revision or math.inf)), default=min(snapshots))
     return f"{name}/{number}"
 
 
@@ -216,4 +234,7 @@ def _restore_without(view: ClusterView, lost: Iterable[HostView], request: str) 
 
 def _without(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
     command = f"{acknowledge(view, *lost)} {RESTORE_ANNOTATION}={request}"
-    return f"{BRING_BACK}, remove them from spec.hosts and restore a snapshot: {command}"
+    host, revision = parse_request(request)
+    what = "a snapshot" if revision else f"etcd from the data of {host}, which lack any writes that it had not applied"
+    removal = "remove them from spec.hosts and " if view.by_operator else ""  # `sealcluster restore` does that itself
+    return f"{BRING_BACK}, {removal}restore {what}: {command}"

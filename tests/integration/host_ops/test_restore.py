@@ -47,7 +47,7 @@ spec:
 """
 CRICTL = """#!/bin/sh
 case $1 in
-ps) case $* in *'^etcd$'*) kill -0 "$(cat @ROOT@/etcd.pid)" 2>/dev/null && echo 5f0c ;; esac ;;
+ps) case $* in *'^etcd$'*) ! kill -0 "$(cat @ROOT@/etcd.pid)" 2>/dev/null || echo 5f0c ;; esac ;;
 exec)
 	shift 4
 	exec @ROOT@/proc/4711/root/usr/local/bin/etcdctl "$@"
@@ -333,3 +333,19 @@ async def test_a_damaged_snapshot_is_found_while_etcd_runs(alone):
     assert (failed.rc, "expected sha256" in failed.log) == (1, True), failed.log
     assert alone.healthy()
     assert not alone.made.file("/var/lib/etcd/rebuilding").exists()
+
+
+async def test_a_member_that_is_left_alone_becomes_a_cluster_with_its_own_data(pair):
+    m1, m2 = pair
+    wait_for(lambda: m1.healthy() and m2.healthy(), "etcd to answer", 60)
+    await take(m1)  # for the copy of etcdutl: there is no image here
+    m1.insist("put", "later", "yes")
+    seen = revision_now(m1)
+    await done(m2.made, StopControlPlane())
+    shutil.rmtree(m2.made.file("/var/lib/etcd/member"))
+    empty = await step(m2, "a", PrepareRestore(0))
+    assert (empty.rc, "this host has no data of etcd" in empty.log) == (66, True)
+    await restore(m1, "a", 0)
+    assert (m1.value("later"), revision_now(m1) > seen) == ("yes", True)
+    assert len(m1.insist("member", "list").splitlines()) == 1
+    assert m1.made.file("/var/lib/etcd/member.before-restore/snap/db").exists()

@@ -1,5 +1,6 @@
 """Snapshots of a real etcd: only those that can be restored count."""
 
+import fcntl
 import os
 import re
 import signal
@@ -10,8 +11,12 @@ from dataclasses import replace
 import pytest
 
 from sealab.gobuild import binaries
-from sealcluster.core.ops import TakeSnapshot
+from sealcluster.core.journal_steps import RETURN_JOB
+from sealcluster.core.ops import SetSafeguards, SnapshotSchedule, TakeSnapshot
 from sealcluster.core.ports import FactsQuery
+from sealcluster.rules.etcd_restore import PREPARE_JOB, RESTORE_JOB, STOP_JOB
+from sealcluster.rules.etcd_snapshots import BEFORE_UPDATE_JOB, TIMER_JOB
+from sealcluster.rules.safeguards import SAFEGUARDS_JOB
 from sshkit.ops import do, done
 from sshkit.sandbox import small_disk, wait_for
 
@@ -136,3 +141,75 @@ async def test_without_a_program_that_restores_the_checksum_decides(m1, etcd):
     m1.file("/damage").write_text('printf broken | dd of="$1" bs=1 seek=9000 conv=notrunc')
     assert "its SHA-256 differs" in (await do(m1, TAKE)).log
     assert [(s.number, s.revision) for s in await taken(m1)] == [(1, 2)]
+
+
+SCHEDULE = SnapshotSchedule("c1", "first", interval=3600, tick=600, offset=200, version="v1.34.4", keep=1)
+
+
+def tick(m1):
+    """Runs what the timer would, below the host's root. Returns the exit code."""
+    script = (m1.box.state / "sealcluster-snapshot.sh").read_text().replace("R=''", f"R='{m1.box.root}'", 1)
+    return subprocess.run(["sh", "-c", script], env={"PATH": m1.box.layout.path}, capture_output=True, check=False).returncode
+
+
+def age(m1):
+    """Makes all snapshots old."""
+    for proof in (m1.box.state / "snapshots").glob("*.proof"):
+        proof.write_text(f"{proof.stem} {proof.read_text().partition(' ')[2]}")
+
+
+def note(m1, step, state="done"):
+    with (m1.box.state / "journal").open("a") as journal:
+        journal.write(f"j1 1000 {state} {step} x 1 0 .\n")
+
+
+async def test_the_timer_takes_a_snapshot_when_one_is_due_and_commands_see_its_job(m1, etcd):
+    await done(m1, SetSafeguards("{}", SCHEDULE))
+    assert "OnCalendar=*:03/10:20\n" in m1.file("/etc/systemd/system/sealcluster-snapshot.timer").read_text()
+    assert (m1.box.state / "records.json").stat().st_mode & 0o777 == 0o600
+    assert (tick(m1), tick(m1), [s.number for s in await taken(m1)]) == (0, 0, [1])
+    age(m1)
+    m1.file("/damage").write_text(': >"$1"')
+    assert (tick(m1), [s.number for s in await taken(m1)]) == (1, [1])
+    assert (await m1.port_.facts(FactsQuery())).journal[TIMER_JOB].state == "failed"
+    m1.file("/damage").unlink()
+    assert (tick(m1), [s.number for s in await taken(m1)]) == (0, [2])
+    facts = await m1.port_.facts(FactsQuery())
+    assert (facts.done(TIMER_JOB), facts.attempts(TIMER_JOB), facts.jobs) == (True, 3, {})
+    await done(m1, SetSafeguards())
+    assert not [*m1.box.root.rglob("sealcluster-snapshot*"), *m1.box.root.rglob("records.json")]
+
+
+async def test_the_timer_rests_beside_a_job_in_a_restore_and_under_another_manager_or_owner(m1, etcd):
+    await done(m1, SetSafeguards("{}", SCHEDULE))
+    for file, text, before in (("generation", "c1 2 operator", "c1 1 first"), ("owner", "c2 m1", "c1 m1")):
+        (m1.box.state / file).write_text(f"{text}\n")
+        assert (tick(m1), await taken(m1)) == (0, ())
+        (m1.box.state / file).write_text(f"{before}\n")
+    other = m1.box.state / "jobs/other"
+    other.mkdir()
+    (other / "id").write_text("other x 1\n")
+    with (other / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        assert (tick(m1), await taken(m1)) == (0, ())
+    for step in (PREPARE_JOB, STOP_JOB, RETURN_JOB):
+        note(m1, step)
+        assert (tick(m1), await taken(m1)) == (0, ())
+    note(m1, RESTORE_JOB)
+    assert (tick(m1), len(await taken(m1))) == (0, 1)
+
+
+async def test_the_timer_spares_the_snapshot_from_before_an_update(m1, etcd):
+    await done(m1, TAKE)
+    await done(m1, SetSafeguards("{}", SCHEDULE))
+    note(m1, BEFORE_UPDATE_JOB)  # by a command that was interrupted
+    manifest = m1.file("/etc/kubernetes/manifests/kube-apiserver.yaml")
+    manifest.parent.mkdir(parents=True)
+    manifest.write_text("    image: registry.k8s.io/kube-apiserver:v1.35.1\n")
+    age(m1)
+    assert (tick(m1), [(s.number, s.version) for s in await taken(m1)]) == (0, [(2, "v1.35.1"), (1, "v1.34.4")])
+    note(m1, SAFEGUARDS_JOB)
+    for until, left in ((0, [3, 1]), (1, [4])):
+        await done(m1, SetSafeguards("{}", replace(SCHEDULE, spared=(1,), spared_until=until)))
+        age(m1)
+        assert (tick(m1), [s.number for s in await taken(m1)]) == (0, left)

@@ -95,7 +95,7 @@ def test_old_records_become_no_backup_and_delete_none():
         sim.submit(spec)
         sim.start()
         await asyncio.sleep(25 * MINUTE)
-        assert (set(folder), len(stored)) == (stored, 2)
+        assert (set(folder), len(stored)) == (stored, 3)
         assert sim.machine("m1").snapshots[0].number > taken
         assert [p.reason for p in sim.last.housekeeping_problems] == [Reason.BACKUP_FAILED]
 
@@ -108,8 +108,10 @@ def waiting(version):
 
 async def lose_it_while_an_upgrade_waits(sim):
     await begin(sim)
+    await sim.until(lambda _: bool(sim.store.objects))
+    first = newest(sim)[0]
     sim.submit(waiting(FAR))
-    await sim.until(lambda r: r.conditions["Reconciling"].reason == Reason.AWAITING_APPROVAL and bool(sim.store.objects))
+    await sim.until(lambda r: r.conditions["Reconciling"].reason == Reason.AWAITING_APPROVAL and newest(sim)[0] != first)
     await sim.operators[-1].kill()
     await scenarios.lose_control_plane(sim)
 

@@ -56,7 +56,7 @@ def test_each_round_of_snapshots_leaves_one_backup_and_old_ones_go():
         await begin(sim)
         disturbed = disturbances(sim)
         await asyncio.sleep(14 * MINUTE)
-        assert [b.revision for b in in_store(sim)] == [sim.machine("m1").snapshots[0].revision]
+        assert [b.revision for b in in_store(sim)] == [s.revision for s in sim.machine("m1").snapshots]
         await asyncio.sleep(60 * MINUTE)
         newest = [s.revision for s in sim.machine("m1").snapshots]
         assert [b.revision for b in in_store(sim)] == newest[:3]
@@ -94,7 +94,7 @@ def test_a_store_that_fails_is_reported_within_a_minute_and_harms_nothing(fault)
         assert {p.reason for p in report.housekeeping_problems} == {"BackupFailed"}
         await asyncio.sleep(30 * MINUTE)
         assert sim.machine("m2").snapshots[0].number >= 4, "snapshots go on"
-        assert len(in_store(sim)) == 1
+        assert len(in_store(sim)) == 2
         setattr(sim.store, fault, False)
         newest = sim.machine("m1").snapshots[0].revision
         await sim.until(lambda r: not r.housekeeping_problems and in_store(sim)[0].revision >= newest, 6 * MINUTE)
@@ -106,14 +106,16 @@ def test_a_store_that_fails_is_reported_within_a_minute_and_harms_nothing(fault)
 def test_a_slow_store_delays_nothing_else():
     async def scenario(sim):
         await begin(sim)
+        await sim.until(lambda _: in_store(sim))
+        first = in_store(sim)
         sim.store.slow = 30 * MINUTE
         await asyncio.sleep(14 * MINUTE)
-        assert sim.store.uploads == 1
+        assert sim.store.uploads == 2
         await sim.apply(backed_up(*HOSTS, "w1"), 10 * MINUTE)
         assert sim.nodes() == [*HOSTS, "w1"]
-        assert in_store(sim) == []
+        assert in_store(sim) == first
         await asyncio.sleep(30 * MINUTE)
-        assert len(in_store(sim)) == 1
+        assert len(in_store(sim)) == 2
 
     simulate(backed_up(*HOSTS), scenario)
 
@@ -126,7 +128,7 @@ def test_a_missing_secret_is_named_and_the_snapshots_of_another_host_are_stored_
         tell_login(sim)
         sim.model.power_off(sim.machine("m1"))
         await asyncio.sleep(15 * MINUTE)
-        assert [b.revision for b in in_store(sim)] == [sim.machine("m2").snapshots[0].revision]
+        assert [b.revision for b in in_store(sim)] == [s.revision for s in sim.machine("m2").snapshots]
 
     simulate(backed_up(*HOSTS), scenario)
 

@@ -59,7 +59,7 @@ def test_the_edit_of_the_spec_may_follow_the_annotations():
         await asyncio.sleep(3 * MINUTE)
         await sim.apply(cluster("m1"), annotations=annotations)
         assert sim.voters() == ["m1"]
-        assert not has(sim, "later")
+        assert has(sim, "later"), "the survivor has what no snapshot has"
 
     simulate(cluster(*HOSTS), scenario)
 
@@ -68,6 +68,7 @@ def test_the_edit_of_the_spec_may_follow_the_annotations():
 def test_lost_hosts_that_return_with_the_old_data_are_cleaned_before_they_join(moment):
     async def scenario(sim):
         annotations = await lose_two(sim)
+        annotations[RESTORE_ANNOTATION] = snapshot_of(sim, OLD)  # so that the old data differ
         sim.submit(cluster("m1"), annotations=annotations)
         if moment == "replacing":
             await job_runs(sim, "m1", "etcd-restore")
@@ -115,6 +116,7 @@ def test_a_snapshot_of_a_newer_version_is_neither_recommended_nor_restored():
         await stalled(sim, f"the snapshot is of {NEW}, which the control plane of {OLD} cannot read")
         annotate(sim, {})
         sim.model.power_off(sim.machine("m2"))
+        sim.machine("m1").files.remove(ETCD_DATA)  # or its data would be recommended
         annotations = command_in(await stalled(sim, "lost its quorum"))
         assert annotations[RESTORE_ANNOTATION] == f"{snapshot_of(sim, OLD)}@again"
         await sim.apply(cluster("m1", images=images(OLD)), annotations=annotations)

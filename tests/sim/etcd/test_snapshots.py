@@ -40,7 +40,7 @@ def test_snapshots_are_taken_by_schedule_and_the_oldest_are_deleted():
         await asyncio.sleep(6 * MINUTE)
         assert sim.work() == {name: ["etcd-snapshot"] for name in HOSTS}
         await asyncio.sleep(63 * MINUTE)
-        assert numbers(sim) == [[7, 6, 5, 4, 3]] * 3
+        assert numbers(sim) == [[8, 7, 6, 5, 4]] * 3
         shown = status_of(sim.last, SealClusterStatus()).snapshots
         assert len(shown) == 15
         newest = {f"{name}/{sim.machine(name).snapshots[0].revision}" for name in HOSTS}
@@ -64,7 +64,7 @@ def test_a_restarted_operator_takes_none_at_once():
         await asyncio.sleep(3 * MINUTE)
         assert sim.work() == {}
         await asyncio.sleep(6 * MINUTE)
-        assert numbers(sim) == [[2, 1]] * 3
+        assert numbers(sim) == [[3, 2, 1]] * 3
 
     simulate(every_ten_minutes(), scenario)
 
@@ -72,8 +72,9 @@ def test_a_restarted_operator_takes_none_at_once():
 def test_a_request_is_served_once_by_every_control_plane_host():
     async def scenario(sim):
         await sim.settled()
+        assert numbers(sim) == [[1]] * 3, "Ready comes with the first ones"
         sim.work()
-        for number, request in enumerate(("before the upgrade", "again"), 1):
+        for number, request in enumerate(("before the upgrade", "again"), 2):
             sim.submit(sim.desired.spec, annotations={SNAPSHOT_ANNOTATION: request})
             await asyncio.sleep(5 * MINUTE)
             assert sim.work() == {name: ["etcd-snapshot-request"] for name in HOSTS}
@@ -96,10 +97,10 @@ def test_a_host_without_space_or_with_a_broken_disk_is_reported_and_keeps_its_ol
         assert status.last_failure.reason == "SnapshotFailed"
         assert {h.state.value for h in status.hosts} == {"Ready"}
         await asyncio.sleep(5 * MINUTE)
-        assert numbers(sim) == [[1], [1], [2, 1]]
+        assert numbers(sim) == [[2, 1], [2, 1], [3, 2, 1]]
         sim.machine("m1").damages_snapshots = sim.machine("m2").files.full = False
         await sim.until(lambda r: not r.housekeeping_problems, 20 * MINUTE)
-        assert numbers(sim)[:2] == [[2, 1]] * 2
+        assert numbers(sim)[:2] == [[3, 2, 1]] * 2
         assert disturbed == []
 
     simulate(every_ten_minutes(), scenario)
@@ -111,7 +112,7 @@ def test_a_dead_host_costs_none_of_the_others():
         await asyncio.sleep(15 * MINUTE)
         sim.model.power_off(sim.machine("m1"))
         await asyncio.sleep(20 * MINUTE)
-        assert numbers(sim) == [[1], [3, 2, 1], [3, 2, 1]]
+        assert numbers(sim) == [[2, 1], [4, 3, 2, 1], [4, 3, 2, 1]]
         assert {s.name[:2] for s in status_of(sim.last, SealClusterStatus()).snapshots} == {"m2", "m3"}
 
     simulate(every_ten_minutes(), scenario)
@@ -124,6 +125,6 @@ def test_a_clock_that_was_wrong_does_not_end_the_schedule():
         machine = sim.machine("m2")
         machine.snapshots = (replace(machine.snapshots[0], time=machine.snapshots[0].time + 1e8),)
         await asyncio.sleep(15 * MINUTE)
-        assert [s.number for s in machine.snapshots] == [3, 2, 1]
+        assert [s.number for s in machine.snapshots] == [4, 3, 2]
 
     simulate(every_ten_minutes(), scenario)

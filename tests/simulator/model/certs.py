@@ -155,7 +155,7 @@ class ModelCerts:
 
     def verify(self, pki: PKI) -> None:
         """Raise ValueError if a key is missing."""
-        for text in (*pki.ca, *pki.etcd, *pki.proxy, *pki.sa):
+        for text in (*in_use(pki.ca), *in_use(pki.etcd), *in_use(pki.proxy), *pki.sa):
             certificate_texts.read(text)
 
     def ca_hash(self, pki: PKI) -> str:

@@ -140,14 +140,25 @@ async def prepare_restore(run: Execution, op: PrepareRestore) -> None:
     if op.revision is not None:
         if run.job.digest in machine.restores:
             raise Failed(65, f"{doing}: this very request was carried out before")
-        machine.prepared = run.job.digest, _read_snapshot(run, op.revision)
+        content = _read_snapshot(run, op.revision)
+        machine.prepared = (run.job.digest, content) if op.revision else None
 
 
 def _read_snapshot(run: Execution, revision: int) -> dict[str, Any]:
+    if revision == 0:
+        return _read_member(run)
     content = run.machine.snapshot_contents.get(revision)
     if content is None or all(snapshot.revision != revision for snapshot in run.machine.snapshots):
         raise Failed(66, f"restoring the snapshot with revision {revision}: this host has no such snapshot")
     return content
+
+
+def _read_member(run: Execution) -> dict[str, Any]:
+    planes = run.model.control_planes
+    kube = planes.of(run.machine)
+    if kube is None or not run.machine.files.exists(ETCD_DATA):
+        raise Failed(66, "preparing the restore of etcd: this host has no data of etcd")
+    return copy.deepcopy(planes.etcd_of(run.machine, kube).content or {name: getattr(kube, name) for name in CONTENT})
 
 
 @simulates(ResumeControlPlane, seconds=(0.2, 2.0))

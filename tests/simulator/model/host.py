@@ -36,7 +36,7 @@ KEEPALIVE = 15.0
 """Seconds after which a lost connection is detected."""
 CHUNK = 1 << 20
 BYTES_PER_SECOND = 100 << 20
-INDEPENDENT = frozenset({"OfferParts", "GenerateCSRs", "InstallCertificates", "RestartPods", "TakeSnapshot"})
+INDEPENDENT = frozenset({"OfferParts", "GenerateCSRs", "InstallCertificates", "RestartPods", "TakeSnapshot", "SetSafeguards"})
 """Operations that use no shared files. They may run next to others."""
 EXCLUSIVE = frozenset(
     {

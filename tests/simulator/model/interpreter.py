@@ -14,6 +14,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
     firewall_ops,
     foreign,
     kubeadm,
+    safeguard_ops,
 )
 from simulator.model.execution import MODELS, Execution, Failed
 from simulator.model.files import DiskFull

@@ -10,7 +10,8 @@ from typing import Any
 
 from sealcluster.core.facts import Disk, JournalEntry, ManagedFile, Owner, Snapshot, StaticPod
 from sealcluster.core.generation import Generation
-from sealcluster.core.ops import OpenFirewall
+from sealcluster.core.ops import OpenFirewall, SnapshotSchedule
+from sealcluster.core.paths import RECORDS_COPY, SNAPSHOT_TIMER
 from sealcluster.core.ports import Credentials
 from simulator.model import etc_hosts
 from simulator.model.files import FileSystem
@@ -174,6 +175,8 @@ class Machine:
     """Snapshots of etcd, the newest first."""
     snapshot_contents: dict[int, dict[str, Any]] = field(default_factory=dict)
     """What the cluster's API had, by the revision of the snapshot."""
+    schedule: SnapshotSchedule | None = None
+    """What its timer for snapshots goes by."""
     aside: dict[str, bytes] = field(default_factory=dict)
     """Manifests of the control plane that a restore of etcd keeps aside."""
     prepared: tuple[str, dict[str, Any]] | None = None
@@ -303,7 +306,9 @@ class Machine:
         self.unflushed.clear()
         self.owner, self.fence, self.generation = None, 0, None
         self.snapshots, self.aside, self.prepared, self.restores = (), {}, None, frozenset()
-        self.offers = self.firewall_rules = None
+        self.offers = self.firewall_rules = self.schedule = None
+        self.units.remove(SNAPSHOT_TIMER)
+        self.files.remove(RECORDS_COPY)
         self.era += 1
 
     def reinstall(self) -> None:

@@ -64,11 +64,17 @@ def operate(cli, until, seconds=3000.0):
     return cli.environment.loop.run_until_complete(work())
 
 
+def assert_only_the_timer_went(cli, starts):
+    model = cli.environment.model
+    new = [key[:2] for key, count in model.ledger.starts.items() if count != starts.get(key)]
+    assert new == [("a/0", "fence"), ("a/0", "safeguards")]
+
+
 def is_ready(status):
     return any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions", ()))
 
 
-def test_the_operator_takes_over_and_changes_no_host(cli):
+def test_the_operator_takes_over_and_only_removes_the_timer(cli):
     cli.machines("a", "b")
     assert cli.run(nodes="10.0.0.12").code == 0
     fence = json.loads((cli.state / "default/state.json").read_text())["fence"]
@@ -82,8 +88,8 @@ def test_the_operator_takes_over_and_changes_no_host(cli):
     status = operate(cli, is_ready)
     assert status["nodes"]["ready"] == 2
     assert status.get("plan") is None
-    assert dict(ledger.starts) == starts
-    assert {m.name: (dict(m.journal), m.fence) for m in machines} == before
+    assert_only_the_timer_went(cli, starts)
+    assert [(dict(m.journal), m.fence) for m in machines if m.name == "b"] == [before["b"]]
     assert ledger.violations == []
     assert json.loads(secret(cli, "default-state", "state.json"))["fence"] == fence + 2
     version = cli.environment.kube.store.version
@@ -206,7 +212,7 @@ def test_pivot_resumes_after_any_outage(made):
     assert tried.code == 0
     starts = dict(made.environment.model.ledger.starts)
     operate(made, is_ready)
-    assert dict(made.environment.model.ledger.starts) == starts
+    assert_only_the_timer_went(made, starts)
 
 
 def test_a_refused_object_cancels_the_handover(made):
@@ -219,7 +225,7 @@ def test_a_refused_object_cancels_the_handover(made):
     assert made(*PIVOT).code == 0
     starts = dict(made.environment.model.ledger.starts)
     operate(made, is_ready)
-    assert dict(made.environment.model.ledger.starts) == starts
+    assert_only_the_timer_went(made, starts)
     del made.environment.kube.store.objects["sealclusters", "clusters", "default"]
     stale = made(*PIVOT)  # an operator has worked on it since
     assert stale.code == 2

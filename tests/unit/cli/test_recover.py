@@ -53,7 +53,7 @@ def test_after_the_state_directory_is_lost_the_cluster_is_managed_as_it_is(cli, 
     assert "sealcluster retry default --key FILE" in done.err
     assert cli("retry", "default", "--password-file", str(cli.password)).err.splitlines()[-2].endswith("(nothing to do)")
     new = {key[1] for key in cli.environment.model.ledger.starts if key not in started}
-    assert new <= {"fence"}, new
+    assert new <= {"fence", "safeguards"}, new  # the timer knows its manager
 
 
 def test_an_operator_takes_the_cluster_over_from_a_backup(cli, backup):
@@ -67,7 +67,7 @@ def test_an_operator_takes_the_cluster_over_from_a_backup(cli, backup):
     cli.environment.run(KubeClient(cli.environment.kube).create(SECRETS, secret, "clusters"))
     assert operate(cli, is_ready)["nodes"]["ready"] == 2
     new = {key[1] for key in cli.environment.model.ledger.starts if key not in started}
-    assert new <= {"fence"}, new
+    assert new <= {"fence", "safeguards"}, new  # the timer goes
 
 
 def test_a_lost_control_plane_is_built_again_from_the_backup(cli, tmp_path):

@@ -58,7 +58,7 @@ def test_after_a_lost_quorum_the_printed_command_restores_the_cluster(cli, tmp_p
     lost = ",".join(f"default-m{number}={machines[name].machine_id}" for number, name in ((2, "b"), (3, "c")))
     stopped = cli("apply", "-f", str(file), "--acknowledge-lost", lost)
     assert (stopped.code, "etcd has lost its quorum: 2 of 3 control-plane hosts do not answer" in stopped.err) == (3, True)
-    command = re.search(r"sealcluster (restore default --snapshot default-m1/\d+ --acknowledge-lost \S+)", stopped.err)
+    command = re.search(r"sealcluster (restore default --snapshot default-m1/data --acknowledge-lost \S+)", stopped.err)
     done = cli(*command[1].split(), "--yes")
     assert (done.code, "default is ready: 1 node" in done.err) == (0, True)
 

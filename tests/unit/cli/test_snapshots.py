@@ -13,6 +13,8 @@ MASTERS = "10.0.0.11-10.0.0.13"
 def test_snapshots_are_taken_on_each_control_plane_host_and_listed(cli):
     machines = cli.machines("a", "b", "c")
     assert cli.run(masters=MASTERS).code == 0
+    for machine in machines.values():
+        machine.snapshots = ()
     assert "there are no snapshots of etcd yet" in cli("snapshots").out
     taken = cli("snapshots", "--take")
     assert (taken.code, taken.err) == (0, "")

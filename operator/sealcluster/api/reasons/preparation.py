@@ -163,7 +163,8 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.PREFLIGHT_PASSED,
         TERMINAL,
         "The host belongs to another SealCluster.",
-        "Remove the host from that cluster first, or correct the address. Nothing has been changed on the host.",
+        "Remove the host from that cluster first, or correct the address. If that cluster's records are lost, "
+        "`sealcluster recover --from-host` gets them back. Nothing has been changed on the host.",
     ),
     Reason.HOST_IDENTITY_CHANGED: for_host(
         C.PREFLIGHT_PASSED,

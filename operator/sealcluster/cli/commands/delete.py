@@ -53,7 +53,8 @@ def delete(
     if policy is DeletionPolicy.RESET and applied.spec.adopt and _converted(context, records):
         refusal = reset_refused()
         raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)
-    confirm("delete", applied.name, _effect(applied, policy), yes=yes)
+    state = context.environment.run(records.management.load_state())[0] if policy is DeletionPolicy.RESET else None
+    confirm("delete", applied.name, _effect(applied, policy, hosts=len(state.inventory) if state else 0), yes=yes)
     if policy is DeletionPolicy.RESET:
         delete_cluster(context, Request(applied, login=login, registries=registries), wait)
         return
@@ -69,10 +70,11 @@ def _converted(context: Context, records: Records) -> bool:
     return state is not None and state.converted
 
 
-def _effect(cluster: SealCluster, policy: DeletionPolicy) -> str:
-    hosts = len(cluster.spec.hosts)
+def _effect(cluster: SealCluster, policy: DeletionPolicy, *, hosts: int) -> str:
     if policy is DeletionPolicy.RESET and cluster.spec.adopt:
         return "this undoes the adoption: the cluster keeps running, and sealcluster's records and snapshots are deleted"
+    if policy is DeletionPolicy.RESET and not hosts:
+        return "no host is on record, so this cleans none and only deletes the records"
     if policy is DeletionPolicy.RESET:
         return f"this cleans {hosts} host{'s' if hosts != 1 else ''} and deletes all data of the cluster"
     return "the cluster keeps running, but sealcluster no longer manages it"

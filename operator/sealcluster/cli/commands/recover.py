@@ -9,12 +9,13 @@ import typer
 
 from sealcluster.api import parse
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.manifests import usable
-from sealcluster.cli.options import CommonOptions, ManagementOptions
+from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions
 from sealcluster.core.errors import TerminalError
+from sealcluster.rules.lost_records import refusal
 from sealcluster.status.conditions import moment, timestamp
 
 
@@ -22,14 +23,19 @@ def recover(
     ctx: typer.Context,
     management: ManagementOptions,
     common: CommonOptions,
+    login: LoginOptions,
+    registries: RegistryOptions,
+    wait: WaitOptions,
     backup: Annotated[
-        str,
+        str | None,
         typer.Argument(
             metavar="BACKUP",
             help="A file, or s3://BUCKET/… as `sealcluster snapshots` lists it. A folder there stands for the newest backup in it.",
         ),
-    ],
-    identity: Annotated[Path, typer.Option("--identity", metavar="FILE", dir_okay=False, help="File with your private key of age.")],
+    ] = None,
+    identity: Annotated[
+        Path | None, typer.Option("--identity", metavar="FILE", dir_okay=False, help="File with your private key of age.")
+    ] = None,
     signed_by: Annotated[
         Path | None,
         typer.Option(
@@ -45,19 +51,58 @@ def recover(
             "--rebuild", help="All control-plane hosts are lost: build the control plane again from the snapshot, on new machines."
         ),
     ] = False,
+    from_host: Annotated[
+        str | None, typer.Option(metavar="ADDRESS", help="Instead of a backup, read this control-plane host: IP or NAME, also with :PORT.")
+    ] = None,
+    file: Annotated[
+        Path | None, typer.Option("-f", "--file", metavar="FILE", help="With --from-host: the manifest, if the host keeps no copy of it.")
+    ] = None,
+    name: Annotated[
+        str, typer.Option("--name", "--cluster", metavar="NAME", help="With --from-host: the name given to `run`.")
+    ] = "default",
+    user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="With --from-host: SSH user (default: root).")] = None,
+    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="With --from-host: SSH jump host.")] = None,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")] = False,
 ) -> None:
-    """Bring back the records of a cluster from a backup, after the state directory or the management cluster was lost.
+    """Bring back the records of a cluster from a backup or from its hosts, after the state directory or the management cluster was lost.
 
-    The hosts and everything that runs on them stay as they are. With --kubeconfig, --context or -n, writes the records to a management cluster.
-    For s3://…, set AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If its certificate authority is
+    --from-host needs no backup. It writes the records to the state directory, and then resumes as `retry` does.
+
+    With a backup, the hosts and everything that runs on them stay as they are. With --kubeconfig, --context or -n, writes the records
+    to a management cluster. For s3://…, set AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If its certificate authority is
     your own, set SSL_CERT_FILE too.
     """
+    context = make_context(ctx, common)
+    if from_host is not None:
+        from sealcluster.cli.host_recovery import recover_from_host  # noqa: PLC0415 - it loads the recipes, which a backup does without
+
+        _refuse_beside_host(of_backup=bool(backup or identity or signed_by or rebuild), management=management)
+        options = ClusterOptions([], [from_host], name=name, user=user, bastion=bastion)
+        recover_from_host(context, options, file, login, registries, wait, yes=yes)
+        return
+    if backup is None or identity is None:
+        remedy = "pass BACKUP and --identity FILE or, without a backup, --from-host ADDRESS"
+        raise refusal(why="--identity is missing" if backup else "no source is named", remedy=remedy)
+    if (login, registries, wait) != (LoginOptions(), RegistryOptions(), WaitOptions()) or file or user or bastion:
+        raise refusal(why="options for hosts and registries need --from-host", remedy="pass them to `sealcluster retry` afterwards")
+    _from_backup(context, management, backup, identity, signed_by, rebuild=rebuild, yes=yes)
+
+
+def _refuse_beside_host(*, of_backup: bool, management: ManagementOptions) -> None:
+    if of_backup:
+        raise refusal(why="--from-host cannot be combined with a backup or its options", remedy="pass only one of them")
+    if management.given:
+        remedy = "leave out the options of the management cluster; afterwards, hand the cluster over with `sealcluster pivot`"
+        raise refusal(why="--from-host writes them to the state directory", remedy=remedy)
+
+
+def _from_backup(
+    context: Context, management: ManagementOptions, backup: str, identity: Path, signed_by: Path | None, *, rebuild: bool, yes: bool
+) -> None:
     from sealcluster.backup.archive import open_backup, read_identities  # noqa: PLC0415 - only this command needs age
     from sealcluster.backup.signatures import read_public_keys, require_signature  # noqa: PLC0415 - as above
     from sealcluster.cli import recovery  # noqa: PLC0415 - the client is slow to load; most commands need none
 
-    context = make_context(ctx, common)
     if rebuild and management.given:
         raise TerminalError(
             "building a control plane again: only the command line can do that",

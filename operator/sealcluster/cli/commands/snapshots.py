@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Annotated
 
 import typer
@@ -16,7 +17,7 @@ from sealcluster.cli.inspect import observe
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output.columns import table
-from sealcluster.cli.session import annotated, desired_of, holder_identity
+from sealcluster.cli.session import annotated, desired_of, holder_identity, run_to_end
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
@@ -35,6 +36,10 @@ def snapshots(
     common: CommonOptions,
     cluster: ClusterArgument = None,
     take: Annotated[bool, typer.Option("--take", help="First take a new snapshot on each control-plane host.")] = False,
+    schedule: Annotated[
+        bool,
+        typer.Option("--schedule", help="Give a cluster that was adopted, or made by an earlier release, the timer that takes snapshots."),
+    ] = False,
     signing_key: Annotated[
         bool, typer.Option("--signing-key", help="Only print the public key that verifies the backups, for `recover --signed-by`.")
     ] = False,
@@ -47,13 +52,19 @@ def snapshots(
     """
     context = make_context(ctx, common)
     if signing_key:
-        if take:
+        if take or schedule:
             raise TerminalError(
-                "reading --signing-key: it cannot be combined with --take", reason=Reason.INVALID_SPEC, remedy="run one after the other"
+                f"reading --signing-key: it cannot be combined with {'--take' if take else '--schedule'}",
+                reason=Reason.INVALID_SPEC,
+                remedy="run one after the other",
             )
         show([_signing_key(context, management, cluster)])
         return
     if managed_cluster.is_selected(context, management, cluster):
+        if schedule:
+            raise TerminalError(
+                "reading --schedule: the operator takes snapshots on schedule by itself", reason=Reason.INVALID_SPEC, remedy="leave it out"
+            )
         if take:
             where = managed_cluster.annotate(
                 context, management, cluster, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}, lost={}
@@ -64,8 +75,13 @@ def snapshots(
         return
     records = context.records(cluster)
     applied = records.require_applied()
-    report = _take(context, records, applied) if take else observe(context, Request(applied), images=False, backups=True)
+    take = take or schedule
+    report = _take(context, records, applied, schedule=schedule) if take else observe(context, Request(applied), images=False, backups=True)
     _print(status_of(report, SealClusterStatus()), output.format)
+    if report.view.initialized and not report.view.state.safeguards and not take:
+        print_message(
+            "no snapshots are taken between commands", f"to set a timer on the hosts: sealcluster snapshots {records.name} --schedule"
+        )
     silent = [(f"{h.name} cannot be reached: {h.error.message}", h.error.remedy) for h in report.view.control_plane if h.error is not None]
     if take and report.view.state.restore.running:
         silent.append(("no snapshots are taken while etcd is being restored", f"finish that first: sealcluster retry {records.name}"))
@@ -92,17 +108,20 @@ def _signing_key(context: Context, management: ManagementOptions, cluster: str |
     return key
 
 
-def _take(context: Context, records: Records, cluster: SealCluster) -> Report:
-    """Takes a snapshot on each control-plane host that answers, and changes nothing else."""
+def _take(context: Context, records: Records, cluster: SealCluster, *, schedule: bool) -> Report:
+    """Takes a snapshot on each control-plane host that answers, and changes nothing else but their safeguards."""
     handover.refuse(records.directory, "taking snapshots of")
     phases = (EtcdSnapshots(), StoreBackups(at_once=True))
     desired = desired_of(annotated(cluster, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}))
 
     async def work() -> Report:
+        state, version = await records.management.load_state()
+        if schedule and state is not None:
+            await records.management.save_state(replace(state, safeguards=True), version)
         async with context.environment.connect(context.common.root, records.settings()) as connections:
             ports = connections.ports(records.management)
             engine = Engine(desired, ports, holder=holder_identity(), listener=lambda _report: None, phases=phases)
-            return await engine.run(_finished)
+            return await run_to_end(engine, _finished)
 
     with cluster_lock.hold(records.directory, "snapshots"), context.spinner("taking snapshots of etcd and restoring them on trial"):
         return context.environment.run(work())

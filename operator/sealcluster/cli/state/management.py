@@ -151,7 +151,7 @@ class LocalManagement:
             raise TerminalError(
                 f"reading {self._path('state.json')}: {error}",
                 reason=Reason.STATE_UNREADABLE,
-                remedy="restore it from a backup; it cannot be rebuilt from the hosts",
+                remedy="restore it from a backup, or move the directory away and run `sealcluster recover --from-host ADDRESS`",
             ) from error
 
     def _save_state(self, record: StateRecord, version: str) -> str:

@@ -14,3 +14,4 @@ from sealcluster.core.ops.hosts import *
 from sealcluster.core.ops.inputs import *
 from sealcluster.core.ops.jobs import *
 from sealcluster.core.ops.kubeadm import *
+from sealcluster.core.ops.safeguards import *

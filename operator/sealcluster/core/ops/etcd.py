@@ -81,7 +81,7 @@ class PrepareRestore(Op):
     """Check that this host can take part in a restore. The host with the snapshot builds the new data. Nothing stops."""
 
     revision: int | None = None
-    """Revision of the snapshot, on the host that has it."""
+    """Revision of the snapshot, on the host that has it. 0: the data of its member, which can be read only once that has stopped."""
     above: int = 0
     """The highest revision that etcd is known to have had."""
     size: int = 0
@@ -121,6 +121,7 @@ class RestoreSnapshot(Op):
     """Make a snapshot of this host a new etcd cluster with this host as its only member, then start the control plane."""
 
     revision: int
+    """0: the data of this host's member instead of a snapshot."""
 
     def inputs(self) -> Inputs:
         return Inputs({"revision": self.revision})

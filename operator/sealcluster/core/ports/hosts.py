@@ -14,7 +14,7 @@ from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ops import Job, JobResult
-from sealcluster.core.paths import ADDRESS_UNIT
+from sealcluster.core.paths import ADDRESS_UNIT, SNAPSHOT_TIMER
 from sealcluster.core.ports.images import Progress
 
 
@@ -74,7 +74,7 @@ class HostTarget:
 class FactsQuery:
     """What to observe on a host in addition to the standard facts."""
 
-    units: tuple[str, ...] = ("kubelet", "containerd", "registry", "image-cri-shim", ADDRESS_UNIT)
+    units: tuple[str, ...] = ("kubelet", "containerd", "registry", "image-cri-shim", ADDRESS_UNIT, SNAPSHOT_TIMER)
     files: tuple[str, ...] = ()
     """More files whose SHA-256 is needed. `HostFacts.files` has them with an empty `recorded`."""
     directories: tuple[str, ...] = ()

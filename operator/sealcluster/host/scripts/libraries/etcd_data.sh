@@ -39,6 +39,8 @@ restore_with_tool() {
 	# A cluster with another token has another ID, so that no old member talks to it.
 	set -- snapshot restore "$database" --data-dir "$data/rebuilding" --name "$member" --initial-cluster "$member=$peer" \
 		--initial-advertise-peer-urls "$peer" --initial-cluster-token "$(printf '%.16s' "$digest")"
+	# Only snapshots end with a checksum.
+	[ "$database" != "$data/member/snap/db" ] || set -- "$@" --skip-hash-check
 	output=$(run_tool "$@" --bump-revision $((first_revision - from)) --mark-compacted) && return 0
 	unsupported "$output" && output=$(run_tool "$@") && mark_compacted "$data/rebuilding/member/snap/db"
 }

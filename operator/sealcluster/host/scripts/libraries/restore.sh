@@ -30,7 +30,7 @@ flag() {
 	sed -n "s/^ *- --$2=//p" "$1" | head -n 1
 }
 
-# prepare_data <revision of the snapshot> <the highest known revision> <copies of the tool>...: builds the new data for this restore, unless they are
+# prepare_data <revision of the snapshot, or 0 for the data of the stopped member> <the highest known revision> <copies of the tool>...: builds the new data for this restore, unless they are
 # there and begin above that revision.
 prepare_data() {
 	highest=$({ echo "$2" && cut -d ' ' -f 2 "$history" 2>/dev/null; } | sort -n | tail -n 1)
@@ -39,6 +39,7 @@ prepare_data() {
 		[ "$prepared" != "$digest" ] || [ "$first_revision" -le "$highest" ] || return 0
 	fi
 	database=$(snapshot_with "$1")
+	[ "$1" != 0 ] || database=$data/member/snap/db
 	[ -n "$database" ] || fail "$doing: this host has no such snapshot" 66
 	shift 2
 	mkdir -p "$data" || fail "$doing: making $data failed"

@@ -1,7 +1,8 @@
 # Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
-# Uses: kubeadm removal network hosts ports fingerprint firewall
+# Uses: kubeadm removal network hosts ports fingerprint firewall timer
 # Inputs: root hosts_names vip_routes subnets in/commands in/env
 
+remove_timer
 # Stop other jobs: their results are no longer needed. Jobs refuse `systemctl stop`.
 systemctl list-units --all --plain --no-legend 'sealcluster-*.service' 2>/dev/null | while read -r unit _; do
 	[ "$unit" != "sealcluster-${d##*/}.service" ] || continue
@@ -156,6 +157,7 @@ for process in kubelet kube-apiserver kube-controller-manager kube-scheduler kub
 	done
 done
 if [ -e "$R/etc/systemd/system/kubelet.service" ]; then report_leftover kubelet.service; fi
+remove_timer || report_leftover "$timer.timer"
 if [ -e "$restore" ]; then report_leftover "${restore#"$R"}"; fi
 [ -z "$leftovers" ] || fail "cleaning the host: these are left: $(printf '%s' "$leftovers" | cut -c 1-1000)"
 

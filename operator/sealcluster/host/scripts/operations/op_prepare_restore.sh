@@ -18,6 +18,10 @@ fi
 read_manifest "$manifest"
 grep -q -e '^ *- --initial-cluster=' "$manifest" || fail "$doing: $manifest lacks --initial-cluster"
 
+if [ "$revision" = 0 ]; then
+	size=$(stat -c %s "$data/member/snap/db" 2>/dev/null) || fail "$doing: this host has no data of etcd: $data/member/snap/db is missing" 66
+fi
+
 # The old data stay, so the new ones need room of their own, with two segments of the log.
 rm -rf "$data/rebuilding"
 mkdir -p "$data" || fail "$doing: making $data failed"
@@ -28,5 +32,5 @@ needed=$((size / 1024 + 131072))
 if [ -n "$revision" ]; then
 	# The cluster's records may be older than that restore.
 	! grep -q "^$digest " "$history" 2>/dev/null || fail "$doing: this very request was carried out before" 65
-	prepare_data "$revision" "$above" "$S/manifests/$version/etcdutl" "$snapshots/etcdutl"
+	[ "$revision" = 0 ] || prepare_data "$revision" "$above" "$S/manifests/$version/etcdutl" "$snapshots/etcdutl"
 fi

@@ -1,6 +1,8 @@
 # Gives up a host that another tool has set up. What that tool left is unknown, so nothing but SealCluster's own directory is removed.
-# Uses: kubeadm removal
+# Uses: kubeadm removal timer
 # Inputs: reset
+remove_timer || fail "releasing the host: removing $timer.timer failed"
+systemctl stop "$timer.service" 2>/dev/null # it fails if there is none
 if [ -n "$reset" ]; then
 	reset_kubeadm
 	rm -f "$R/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf" # if its conversion has begun

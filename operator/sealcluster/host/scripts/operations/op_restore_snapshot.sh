@@ -3,6 +3,7 @@
 # Uses: restore
 # Inputs: revision
 doing="restoring the snapshot with revision $revision"
+[ "$revision" != 0 ] || doing='restoring etcd from the data of its member'
 umask 077
 
 # After a crash at the very end, everything is in place and running.

@@ -7,6 +7,6 @@ for path in $paths; do
 	[ -f "$R$path" ] || continue
 	[ -r "$R$path" ] || exit 66
 	printf '%s ' "$path"
-	head -c 131072 "$R$path" | base64 | tr -d '\n'
+	head -c 4194304 "$R$path" | base64 | tr -d '\n'
 	printf '\n'
 done

@@ -1,0 +1,143 @@
+# Functions that save a snapshot of this host's etcd member and prove it: they restore it into a scratch directory and compare both. Only then it
+# gets a number.
+# etcd's tools run on the host, out of the file system of etcd's container: inside the container, the memory that they need would count as etcd's.
+# Uses: etcd snapshot etcd_tools
+# Variables: version keep spared
+doing='taking a snapshot of etcd'
+work=$snapshots/.work
+
+# etcd_process <container>: directory in /proc of the container's etcd. Commands that people run in the container have processes too.
+etcd_process() {
+	grep -l -F -e "$1" "$R"/proc/[0-9]*/cgroup 2>/dev/null | while read -r file; do
+		case $(readlink "${file%/cgroup}/exe") in
+		*/etcd)
+			printf '%s\n' "${file%/cgroup}"
+			break
+			;;
+		esac
+	done
+}
+
+# find_etcd: sets `tools` to the directory of etcd's programs.
+find_etcd() {
+	container=$(running_container etcd)
+	[ -n "$container" ] || fail "$doing: etcd does not run on this host" 69
+	process=$(etcd_process "$container")
+	[ -n "$process" ] || fail "$doing: container $container has no process etcd" 69
+	tools=$(readlink "$process/exe")
+	tools=$process/root${tools%/*}
+}
+
+etcdctl_here() {
+	pki=$R/etc/kubernetes/pki/etcd
+	ETCDCTL_API=3 "$tools/etcdctl" --endpoints=https://127.0.0.1:2379 --cacert="$pki/ca.crt" --cert="$pki/server.crt" \
+		--key="$pki/server.key" "$@"
+}
+
+# The snapshot, its restored copy and that copy's first log segment of 64 MiB must fit, and a tenth of the disk must stay free: etcd needs room,
+# and the kubelet would evict pods.
+check_room() {
+	output=$(etcdctl_here endpoint status -w json 2>&1)
+	size=$(printf '%s' "$output" | json dbSize)
+	current=$(printf '%s' "$output" | json revision)
+	number "$size" || fail "$doing: etcd does not answer: $(reason "$output")" 69
+	needed=$((size / 512 + 65536))
+	usage=$(disk_usage "$S")
+	# shellcheck disable=SC2086 # the fields are words
+	set -- $usage
+	[ $(($4 - needed)) -ge $(($2 / 10)) ] ||
+		fail "$doing: it needs $((needed / 1024)) MiB for a while, and a tenth of the disk must stay free for etcd: $usage" 73
+}
+
+save() {
+	rm -rf "$work"
+	mkdir -p "$work" || fail "$doing: making $work failed: $(disk_usage "$S")"
+	taken=$(date +%s)
+	output=$(etcdctl_here snapshot save "$work/db" 2>&1) || fail "$doing: saving failed: $(reason "$output")"
+}
+
+# find_tool: sets `tool` to the first program that reads snapshots: one of etcd's image, or the copy from an earlier image.
+find_tool() {
+	for tool in "$tools/etcdutl" "$tools/etcdctl" "$tools"/etcdctl-3.5.* "$snapshots/etcdutl"; do
+		[ -x "$tool" ] || continue
+		status=$(run_tool snapshot status "$work/db" -w json) && [ -n "$(printf '%s' "$status" | json revision)" ] && return 0
+		[ -z "$status" ] || unsupported "$status" || fail "$doing: the snapshot is damaged: $(reason "$status")"
+	done
+	return 1
+}
+
+# contents <output of snapshot status>: what a snapshot and its restored copy have in common: the revision and the number of keys. Before etcd 3.6,
+# which added `version` to this output, the number included the cluster's members, and these change. `etcdutl hashkv` would write to the database.
+contents() {
+	keys=
+	case $1 in
+	*'"version"'*) keys=" $(printf '%s' "$1" | json totalKey) keys" ;;
+	esac
+	printf 'revision %s%s\n' "$(printf '%s' "$1" | json revision)" "$keys"
+}
+
+prove() {
+	saved=$(contents "$status")
+	output=$(run_tool snapshot restore "$work/db" --data-dir "$work/restored") ||
+		fail "$doing: the snapshot cannot be restored: $(reason "$output")"
+	status=$(run_tool snapshot status "$work/restored/member/snap/db" -w json) ||
+		fail "$doing: the snapshot is damaged once restored: $(reason "$status")"
+	restored=$(contents "$status")
+	[ "$saved" = "$restored" ] || fail "$doing: the snapshot differs from what was restored from it: $saved, then $restored"
+	cmp -s "$tool" "$snapshots/etcdutl" && return 0
+	cp "$tool" "$work/etcdutl" && chmod 700 "$work/etcdutl" && sync "$work/etcdutl" && mv "$work/etcdutl" "$snapshots/etcdutl" ||
+		fail "$doing: copying $tool failed: $(disk_usage "$S")"
+}
+
+# Without any tool, the snapshot is still worth keeping. etcd appends the SHA-256 of the database, whose size is a multiple of 512 bytes.
+check_digest() {
+	saved="revision ${current:-0}"
+	size=$(stat -c %s "$work/db")
+	[ "$size" -gt 0 ] || fail "$doing: the snapshot is damaged: it is empty"
+	if [ $((size % 512)) = 32 ]; then
+		[ "$(head -c $((size - 32)) "$work/db" | sha256sum | cut -d ' ' -f 1)" = "$(tail -c 32 "$work/db" | od -A n -v -t x1 | tr -d ' \n')" ] ||
+			fail "$doing: the snapshot is damaged: its SHA-256 differs"
+	fi
+	echo "etcd's image has no program that restores snapshots: put the etcdutl of its version at $snapshots/etcdutl" >&2
+}
+
+# Numbers of the snapshots, the newest first.
+numbers() {
+	for proof in "$snapshots"/*.proof; do
+		proof=${proof##*/}
+		! number "${proof%.proof}" || printf '%s\n' "${proof%.proof}"
+	done | sort -rn
+}
+
+# A snapshot without its proof does not count, so the proof comes last and goes first.
+keep_it() {
+	newest=$(numbers | head -n 1)
+	revision=${saved#revision }
+	revision=${revision%% *}
+	new=$snapshots/$((newest + 1))
+	size=$(stat -c %s "$work/db")
+	mv "$work/db" "$new.db" && sync "$new.db" && replace "$new.proof" "$taken $revision $size $version" ||
+		fail "$doing: writing $new.db failed: $(disk_usage "$S")"
+	numbers | tail -n "+$((keep + 1))" | while read -r old; do
+		case " $spared " in
+		*" $old "*) ;;
+		*) rm -f "$snapshots/$old.proof" "$snapshots/$old.db" ;;
+		esac
+	done
+	printf 'snapshot %s: %s, %s bytes\n' "${new##*/}" "$saved" "$size"
+}
+
+# take_snapshot: call find_etcd first. A command and the timer may begin at the same moment, so the second one waits.
+take_snapshot() {
+	umask 077
+	command exec 7<"$S" && flock 7 || fail "$doing: locking $S failed" 75
+	trap 'rm -rf "$work"' EXIT
+	# The disk and the processor are etcd's first. In a subshell, $$ would be its parent.
+	read -r self _ </proc/self/stat
+	renice -n 19 -p "$self" >/dev/null 2>&1
+	ionice -c 2 -n 7 -p "$self" 2>/dev/null
+	check_room
+	save
+	if find_tool; then prove; else check_digest; fi
+	keep_it
+}

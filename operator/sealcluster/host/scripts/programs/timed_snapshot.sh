@@ -1,0 +1,74 @@
+# Takes a snapshot of etcd if one is due. A systemd timer runs it on the control-plane hosts of a cluster that no operator manages.
+# It runs as a job like those of SealCluster, with a directory and entries in the journal, so that commands see it and wait for it.
+# Uses: base journal op take_snapshot
+# Inputs: R cluster manager interval keep version spared spared_until
+export LC_ALL=C
+umask 077
+step=etcd-snapshot-timer
+digest=timer
+flush=''
+
+# The host must still belong to the cluster, and to the manager that has set the timer.
+is_ours() {
+	read -r owner _ 2>/dev/null <"$S/owner" && [ "$owner" = "$cluster" ] || return 1
+	read -r _ _ seen_manager _ 2>/dev/null <"$S/generation" || return 0
+	[ "$seen_manager" = "$manager" ]
+}
+
+# A restore may need the oldest snapshot, from its preparation until etcd starts again.
+is_busy() {
+	for other in "$S"/jobs/*/; do
+		if [ -e "${other}id" ] && ! [ -s "${other}rc" ] && job_lives "${other%/}"; then return 0; fi
+	done
+	case $(latest_entries | awk '$4 ~ /^etcd-restore/ { last = $4 } END { print last }') in
+	etcd-restore-prepare | etcd-restore-stop | etcd-restore-return) return 0 ;;
+	esac
+	return 1
+}
+
+# A time in the future comes from a clock that was wrong. The half minute keeps the schedule from slipping by a tick each time.
+is_due() {
+	read -r last _ 2>/dev/null <"$snapshots/$(numbers | head -n 1).proof" && number "$last" || return 0
+	age=$(($(date +%s) - last))
+	[ "$age" -lt -30 ] || [ "$age" -ge $((interval - 30)) ]
+}
+
+# Sets `version` and `spared`. A command that was interrupted in an update has not told the timer of it.
+follow_updates() {
+	running=$(sed -n 's/^ *image: .*:\(v[0-9]*\.[0-9]*\.[0-9]*\).*/\1/p' "$R/etc/kubernetes/manifests/kube-apiserver.yaml" 2>/dev/null)
+	version=$(printf '%s\n' "$version" "$running" | sort -V | tail -n 1)
+	[ "$spared_until" = 0 ] || [ "$(date +%s)" -lt "$spared_until" ] || spared=''
+	began=$(latest_entries | awk '$4 == "etcd-snapshot-update" { time = $2 } $4 == "safeguards" { time = "" } END { print time }')
+	[ -n "$began" ] || return 0
+	for old in $(numbers); do
+		read -r last _ <"$snapshots/$old.proof" && [ "$last" -le "$began" ] && spared="$spared $old" && break
+	done
+}
+
+begin_job() {
+	attempt=$(latest_entries | awk -v step="$step" '$4 == step { last = $6 } END { print last + 1 }')
+	d=$S/jobs/$step-$digest-$attempt
+	rm -rf "$S/jobs/$step-$digest-"*
+	mkdir -p "$d/began" && command exec 9>"$d/lock" && flock 9 && printf '%s %s %s\n' "$step" "$digest" "$attempt" >"$d/id" || return 1
+	compact
+	journal started -
+}
+
+is_ours && is_due || exit 0
+take_lock 10 && is_ours && ! is_busy || exit 0
+follow_updates
+begin_job || fail "taking a snapshot of etcd: writing to $S failed: $(disk_usage "$S")" 73
+release_lock
+(
+	find_etcd
+	# Copies of data that no longer change must not displace older snapshots.
+	output=$(etcdctl_here get health 2>&1) || fail "$doing: its member is not healthy: $(reason "$output")" 69
+	take_snapshot
+) >"$d/log" 2>&1 9>&-
+rc=$?
+state=failed
+[ "$rc" != 0 ] || state='done'
+if is_ours && take_lock 120; then journal "$state" "$rc"; fi
+printf '%s 0\n' "$rc" >"$d/rc"
+cat "$d/log"
+exit "$rc"
