@@ -15,7 +15,7 @@ from sealcluster.core.state import StateRecord
 
 ROUTINE = 40.0
 """Seconds after which the next observation of a host includes a probe, and after which the API's objects are read again."""
-RECHECK = 3.0
+RECHECK = 1.0
 """Seconds between probes of a host whose last one failed, in a network that has worked."""
 RECHECK_STARTING = 0.5
 """The same in a network that is starting."""

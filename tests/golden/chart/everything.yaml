@@ -632,6 +632,18 @@ spec:
       labels:
         severity: warning
     -
+      alert: SealClusterNetworkBroken
+      annotations:
+        description: Pods do not reach each other, a Service or DNS on some hosts. The condition
+          NetworkHealthy names the hosts and the likely cause.
+        runbook_url: https://docs.example/runbooks#sealclusternetworkbroken
+        summary: The pod network of SealCluster {{ $labels.namespace }}/{{ $labels.name
+          }} is broken
+      expr: sealcluster_network_broken == 1
+      for: 5m
+      labels:
+        severity: critical
+    -
       alert: SealClusterRecordsMissing
       annotations:
         description: Secrets with the cluster's certificate authorities or its state record

@@ -8,6 +8,7 @@ import yaml
 
 from labkit.cleanliness import Intended, assert_clean, picture
 from labkit.recipes import copy_recipe, recipe_files
+from sealab.gobuild import binaries
 from sealcluster.render.gotemplate.template import render
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
@@ -40,6 +41,16 @@ done
 PATH=/var/tmp/tools:$PATH
 """
 """Stands in for the sysctls and the swap of a real machine. Those of this computer must not change."""
+
+APPARMOR = """
+mount -t tmpfs none /sys/kernel
+mkdir -p /sys/kernel/security/apparmor /var/tmp/tools
+echo 'cri-containerd.apparmor.d (enforce)' >/sys/kernel/security/apparmor/profiles
+printf '#!/bin/sh\\n{ echo "$1"; cat "$2"; } >>/var/tmp/parser.log\\nexit ${PARSER_EXIT:-0}\\n' >/var/tmp/tools/apparmor_parser
+chmod +x /var/tmp/tools/apparmor_parser
+PATH=/var/tmp/tools:$PATH
+"""
+"""Stands in for a kernel that has loaded containerd's profile, and for the program that loads profiles."""
 
 OURS = Intended("files /var/lib/sealcluster*", "SealCluster removes its own folder after the scripts have run")
 
@@ -132,6 +143,42 @@ def test_a_containerd_of_somebody_else_is_refused_and_survives_the_cleaning(host
     host.script("clean")
     host.run("systemctl is-active containerd && systemctl stop containerd && rm /var/lib/containerd/theirs")
     host.run("rmdir /var/lib/containerd")
+
+
+def test_an_edited_configuration_stays_and_imports_the_images_settings(host):
+    host.script("init")
+    host.run("sed -i '/^imports/d; $a # of an installer' /etc/containerd/config.toml")
+    host.script("init")
+    lines = host.run("cat /etc/containerd/config.toml").splitlines()
+    assert (lines[0], lines[-1]) == ('imports = ["/etc/containerd/conf.d/*.toml"]', "# of an installer")
+    assert "SystemdCgroup = true" in host.run("cat /etc/containerd/conf.d/00-sealcluster.toml")
+
+
+def test_a_first_installation_that_the_check_refuses_is_cleaned(host):
+    before = picture(host.machine)
+    (host.root / "cri/bin/containerd").write_text("#!/bin/sh\necho unreadable >&2; exit 1\n")
+    assert b"containerd would not start (unreadable)" in host.script("init", check=False).stderr
+    assert host.run("ls /usr/bin/containerd /etc/containerd || true") == ""
+    host.script("clean")
+    assert_clean({"m1": before}, {"m1": picture(host.machine)}, OURS)
+
+
+def test_another_containerd_replaces_the_loaded_apparmor_profile_once(host):
+    host.script("init")
+    for name, program in binaries(["containerd", "ctr"]).items():
+        shutil.copy(program, host.root / "cri/bin" / name)
+    failed = host.script("init", setup=APPARMOR, check=False, PARSER_EXIT="1")
+    assert (failed.returncode, b"reboot the host" in failed.stderr) == (1, True)
+    host.run("rm /var/tmp/parser.log")
+
+    host.script("init", setup=APPARMOR)
+    loaded = host.run("cat /var/tmp/parser.log; rm /var/tmp/parser.log")
+    assert loaded.startswith("-Kr\n"), "replaced in place: without a profile, running containers would be unconfined"
+    assert "profile cri-containerd.apparmor.d " in loaded
+    assert "sealcluster" not in host.run("ctr namespaces list --quiet")
+
+    host.script("init", setup=APPARMOR)
+    assert host.run("ls /var/tmp/parser.log || true") == ""
 
 
 def test_a_misspelt_value_of_a_variable_is_refused(host):

@@ -5,6 +5,8 @@ import json
 import pytest
 import yaml
 
+from sealcluster.core.paths import SNAPSHOT_TIMER
+
 pytestmark = pytest.mark.scenarios
 
 MASTERS = "10.0.0.11-10.0.0.13"
@@ -15,6 +17,7 @@ def test_snapshots_are_taken_on_each_control_plane_host_and_listed(cli):
     assert cli.run(masters=MASTERS).code == 0
     for machine in machines.values():
         machine.snapshots = ()
+        machine.units.remove(SNAPSHOT_TIMER)  # it would take one of its own meanwhile
     assert "there are no snapshots of etcd yet" in cli("snapshots").out
     taken = cli("snapshots", "--take")
     assert (taken.code, taken.err) == (0, "")

@@ -7,9 +7,10 @@ tcp_answers() {
 }
 
 # udp_refused <address> <bytes>: does one datagram of this size bring back "port unreachable"? That proves that it has arrived.
+# Only the wait for the answer has a time limit: on an overloaded host, starting the programs can take longer than that.
 udp_refused() {
 	# shellcheck disable=SC2016 # bash expands them, not this shell
-	LC_ALL=C timeout 1.2 bash -c 'exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs="$1" count=1 >&3 && dd bs=1 count=1 <&3' "$1" "$2" 2>&1 |
+	LC_ALL=C bash -c 'exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs="$1" count=1 >&3 && read -r -t 1.2 -n 1 <&3' "$1" "$2" 2>&1 |
 		grep -q 'Connection refused'
 }
 
@@ -49,7 +50,7 @@ probe_dns() {
 	outcome=silent
 	for _ in 1 2 3; do
 		# shellcheck disable=SC2016 # bash expands them, not this shell
-		header=$(timeout 1.2 bash -c 'exec 3<>"/dev/udp/$0/53" && printf "$1" | dd bs=512 iflag=fullblock >&3 && dd bs=512 count=1 <&3' \
+		header=$(bash -c 'exec 3<>"/dev/udp/$0/53" && printf "$1" | dd bs=512 iflag=fullblock >&3 && timeout 1.2 dd bs=512 count=1 <&3' \
 			"$1" "$2" 2>/dev/null | od -A n -t u1 -N 8)
 		# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
 		case $(printf '%s\n' "$header" | awk 'NF == 8 { print ($4 % 16 == 0 && $7 + $8 > 0) }') in
