@@ -56,7 +56,7 @@ spec:
                       - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
                         message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
                     ref:
-                      description: 'Reference of the image: the built-in kubernetes:vX.Y.Z or flannel:vX.Y.Z, registry/repository:tag,
+                      description: 'Reference of the image: a built-in name such as kubernetes:vX.Y.Z, registry/repository:tag,
                         registry/repository@sha256:…, oci-archive:FILE or docker-archive:FILE. The operator reads files only
                         from its own archive directory.'
                       maxLength: 1024
@@ -180,7 +180,7 @@ spec:
                     roles:
                       description: Either control-plane or worker. If you change this role, the host is removed from the cluster
                         and joins again. Add registry to run the cluster's registry on this host; if no host has this role,
-                        a control-plane host runs the registry. master and node are other spellings of control-plane and worker.
+                        every control-plane host runs it. master and node are other spellings of control-plane and worker.
                       items:
                         description: Role of a host in the cluster.
                         enum:
@@ -509,6 +509,11 @@ spec:
                     type: object
                 type: object
                 default: {}
+              installPackages:
+                type: boolean
+                description: 'Whether to install the packages that preflight misses on a new host, with apt-get, dnf or zypper.
+                  Nothing is upgraded or removed, and the packages stay when the host is released. Default: no, but the command
+                  line asks on a terminal.'
               env:
                 additionalProperties:
                   maxLength: 4096
@@ -1502,6 +1507,38 @@ spec:
                 x-kubernetes-list-type: atomic
                 description: When phases ran on the hosts, the oldest first. Keeps the last runs of each phase on each host.
                   For display.
+              newerRecipes:
+                items:
+                  description: Newer recipe of a built-in image. Nothing changes until the image's entry in spec.images asks
+                    for it.
+                  properties:
+                    image:
+                      description: Name of the image in spec.images.
+                      maxLength: 253
+                      type: string
+                    recipe:
+                      description: The newest revision. Setting recipe of the image to this value updates the hosts.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    mends:
+                      description: Faults of the cluster's recipe that this one does not have, those of the newest revision
+                        first.
+                      items:
+                        maxLength: 256
+                        type: string
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - image
+                  - mends
+                  - recipe
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+                description: Built-in images for which this SealCluster has a recipe that mends something.
               takeOver:
                 maxLength: 256
                 type: string

@@ -14,8 +14,10 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from sealcluster.core.evidence import Evidence
-from sealcluster.core.facts import Backup, ClusterFacts, HostFacts, ServingRequest, Snapshot
+from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
+from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import (
     PKI,
@@ -154,6 +156,9 @@ class _CountedHost:
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         name = f"{self._name}: run {job.step} #{attempt}"
         return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence))
+
+    async def install(self, installation: Installation) -> JobResult:
+        return await self._effects.change(f"{self._name}: install packages", lambda: self._inner.install(installation))
 
     async def announce(self, fence: Fence) -> None:
         await self._effects.change(f"{self._name}: announce", lambda: self._inner.announce(fence))
@@ -296,11 +301,17 @@ class _CountedWorkload:
     async def delete_node(self, name: str, uid: str) -> None:
         await self._effects.change(f"workload: delete {name}", lambda: self._inner.delete_node(name, uid))
 
+    async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
+        await self._effects.change("workload: move CoreDNS", lambda: self._inner.move_dns_pod(crowded, other_nodes))
+
     async def encrypt_secrets(self) -> None:
         await self._effects.change("workload: encrypt Secrets", self._inner.encrypt_secrets)
 
     async def bind_roles(self, *, admins: bool) -> None:
         await self._effects.change("workload: bind roles", lambda: self._inner.bind_roles(admins=admins))
+
+    async def network_objects(self) -> NetworkObjects:
+        return await self._effects.read(self._inner.network_objects)
 
     async def kubeadm_version(self) -> str:
         return await self._effects.read(self._inner.kubeadm_version)

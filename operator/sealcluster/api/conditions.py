@@ -26,6 +26,7 @@ class ConditionType(StrEnum):
     CONTROL_PLANE_HEALTHY = "ControlPlaneHealthy"
     ETCD_HEALTHY = "EtcdHealthy"
     WORKERS_READY = "WorkersReady"
+    NETWORK_HEALTHY = "NetworkHealthy"
     ENDPOINT_REACHABLE = "EndpointReachable"
     GUESTS_APPLIED = "GuestsApplied"
     CERTIFICATES_VALID = "CertificatesValid"
@@ -119,6 +120,10 @@ class Reason(StrEnum):
     KUBEADM_JOIN_FAILED = "KubeadmJoinFailed"
     KUBEADM_UPGRADE_FAILED = "KubeadmUpgradeFailed"
     ETCD_UNHEALTHY = "EtcdUnhealthy"
+    ETCD_FULL = "EtcdFull"
+    ETCD_CORRUPT = "EtcdCorrupt"
+    ETCD_MEMBERS_DIFFER = "EtcdMembersDiffer"
+    DEFRAGMENTATION_FAILED = "DefragmentationFailed"
     QUORUM_AT_RISK = "QuorumAtRisk"
     RESTORE_FAILED = "RestoreFailed"
     SNAPSHOT_FAILED = "SnapshotFailed"
@@ -126,11 +131,15 @@ class Reason(StrEnum):
 
     # WorkersReady, EndpointReachable
     NODES_NOT_READY = "NodesNotReady"
+    NODE_PRESSURE = "NodePressure"
     SETTINGS_FAILED = "SettingsFailed"
     TASK_FAILED = "TaskFailed"
     REBOOT_FAILED = "RebootFailed"
     DRAIN_BLOCKED = "DrainBlocked"
     ENDPOINT_UNREACHABLE = "EndpointUnreachable"
+
+    # NetworkHealthy
+    NETWORK_UNHEALTHY = "NetworkUnhealthy"
 
     # GuestsApplied
     GUEST_FAILED = "GuestFailed"

@@ -2,27 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 import typer
 
-from sealcluster.api import InvalidSealCluster, SealCluster, validate_change
+from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
-from sealcluster.cli.input.request import Request, with_credentials
+from sealcluster.cli.input.packages import wants_packages
+from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
 from sealcluster.cli.output.report_changes import last_output
 from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
 from sealcluster.cli.state.records import Records, to_manifest
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
+from sealcluster.rules.etcd_snapshots import without_snapshot
+from sealcluster.rules.host_removal import what_is_left
+from sealcluster.rules.lost_records import former_cluster
 from sealcluster.status.builder import History
 from sealcluster.status.conditions import moment, timestamp
 from sealcluster.status.preflight_report import all_checks, dumps
@@ -35,28 +41,45 @@ LAST_LINES = 20
 """Lines of a failed step's output with which a command ends."""
 
 
-def apply_request(context: Context, command: str, request: Request, wait: WaitOptions, output: Format) -> None:
-    """Brings the cluster to the requested state, then exits with a code that tells the result."""
+def apply_request(
+    context: Context, command: str, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None] = lambda: None
+) -> None:
+    """Brings the cluster to the requested state, then exits with a code that tells the result. Calls `stored` once the request is on record."""
     records = Records(context.common.root, request.cluster.name)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
-        if request.based_on is not None and request.based_on != generation(before):
+        if _is_outdated(context, records, before, request):
             raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
-        _validate(context, records, before, request.cluster)
+        validate_request(context, records, before, request.cluster)
         _check_lost_hosts(context, records, request.cluster, wait)
         cluster = _store(context, records, before, request)
+        if command == "retry":
+            cluster = annotated(cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))})
+        if command not in ("run", "retry"):  # a manifest has declared all of it
+            records.settle()
+        stored()
         report = _reconcile(context, records, cluster, wait, output)
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
 
-def converge_annotated(context: Context, command: str, records: Records, annotations: Mapping[str, str], wait: WaitOptions) -> None:
-    """Runs the engine with annotations that ask for something once, then exits with a code that tells the result."""
+def converge_annotated(
+    context: Context, command: str, records: Records, annotations: Mapping[str, str], wait: WaitOptions, *, without: Sequence[str] = ()
+) -> None:
+    """Runs the engine with annotations that ask for something once, then exits with a code that tells the result.
+
+    `without`: lost hosts to remove from the spec first.
+    """
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         cluster = records.require_applied()  # another command may have changed it while this one asked the user
         _refuse_deleting(cluster)
+        if without:
+            spec = cluster.spec.model_copy(update={"hosts": tuple(host for host in cluster.spec.hosts if host.name not in without)})
+            cluster = with_generation(cluster, cluster.model_copy(update={"spec": spec}))
         _check_lost_hosts(context, records, cluster, wait)
+        if without:
+            records.store_applied(cluster)
         report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
     raise typer.Exit(0 if report.ready else errors.BLOCKED)
 
@@ -77,10 +100,20 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions, annota
             raise typer.Exit(errors.BLOCKED)
         context.environment.run(records.management.purge())
         records.remove()
-    uncleaned = ", ".join(name for name, entry in state.inventory.items() if entry.foreign) if state else ""
-    hosts = f"its hosts are reset, but the former tool's files stay on {uncleaned}" if uncleaned else "its hosts are clean"
-    hosts = "the cluster runs on without SealCluster" if report.view.adopted else hosts
-    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed")
+    hosts = what_is_left(report.view, state.inventory if state else {})
+    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed", _how_to_clean(report.view))
+
+
+def _how_to_clean(view: ClusterView) -> str:
+    """Returns what to do about hosts that the deleted records did not cover; empty if there are none."""
+    host = next((h for h in view.control_plane if h.claimed), None)
+    return "" if host is None else f"if the records of that cluster are lost, get them back, then delete it: {_recover_command(view, host)}"
+
+
+def _recover_command(view: ClusterView, host: HostView) -> str:
+    name = "" if view.name == "default" else f" --name {view.name}"
+    port = f":{host.spec.port}" if host.spec is not None and host.spec.port else ""
+    return f"sealcluster recover --from-host {host.address}{port}{name}"
 
 
 def generation(cluster: SealCluster | None) -> int:
@@ -94,9 +127,19 @@ def with_generation(before: SealCluster | None, cluster: SealCluster) -> SealClu
     return cluster.model_copy(update={"metadata": cluster.metadata.model_copy(update={"generation": number})})
 
 
-def _validate(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> None:
+def _is_outdated(context: Context, records: Records, before: SealCluster | None, request: Request) -> bool:
+    """True if the records have changed since the request was derived from them. A host that it forgets may be in use by now."""
+    if request.based_on is not None and request.based_on != generation(before):
+        return True
+    version = request.draft.state_version if request.draft else None
+    return version is not None and version != context.environment.run(records.management.load_state())[1]
+
+
+def validate_request(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> None:
+    """Raises TerminalError or InvalidSealCluster if the cluster with these records cannot take the SealCluster."""
     if before is not None and not cluster.deleting:
         _refuse_deleting(before)
+    refuse_wrong_types(context, cluster)
     made_from = context.environment.run(created_from(records.management, (before or cluster).spec))
     problems = validate_change(made_from, cluster.spec)
     if problems:
@@ -130,9 +173,12 @@ def _store(context: Context, records: Records, before: SealCluster | None, reque
     cluster = with_generation(before, request.cluster)
     for (kind, name), data in request.referenced.items():
         context.environment.run(records.management.put(kind, name, data))
+    settings = Settings() if request.draft and request.draft.afresh else records.settings()
     records.store_settings(
-        records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
+        settings.updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
     )
+    if request.draft:
+        records.store_before_run(cluster, request.draft.settled)
     records.store_applied(cluster)
     return cluster
 
@@ -142,6 +188,9 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     history = History(records.status())
     try:
         report = _run_engine(context, records, cluster, wait, history)
+        if not report.ready and wants_packages(report.view):  # the answer holds for this command only
+            allowed = cluster.model_copy(update={"spec": cluster.spec.model_copy(update={"install_packages": True})})
+            report = _run_engine(context, records, allowed, wait, history)
     except KeyboardInterrupt:
         print_message("interrupted; jobs that already run on hosts continue to their end", "run the same command again to resume")
         raise typer.Exit(errors.INTERRUPTED) from None
@@ -150,7 +199,15 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     _store_preflight(records, report)
     if output is not Format.TEXT:
         emit(to_manifest(cluster, status), output)
+    for problem in report.housekeeping_problems if report.ready or report.assessment.paused else ():
+        print_message(f"warning: {problem.message}", remedy_after_stop(problem.remedy))
+    if report.ready and (names := without_snapshot(report.view)):
+        print_message(
+            f"warning: {', '.join(names)} {'has' if len(names) == 1 else 'have'} no snapshot of etcd",
+            f"try again, which also shows why: sealcluster snapshots {cluster.name} --take",
+        )
     if report.ready:
+        records.settle()
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
     elif not report.released:
         print_message(*_why_stopped(report))
@@ -196,6 +253,11 @@ def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
     """Returns the message, the remedy and the failed step's last lines for a command that ended before the cluster was Ready."""
     for error in immutable_changes(report):
         return f"stopped: {error}", "apply the manifest without this change", []
+    if (host := former_cluster(report.view)) is not None:
+        text = (
+            f"stopped: {host.name} ({host.address}) belongs to another SealCluster, or to one whose records are lost; nothing was changed"
+        )
+        return text, f"choose other machines or, if the records are lost, get them back: {_recover_command(report.view, host)}", []
     if report.assessment.paused:
         return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
     first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)

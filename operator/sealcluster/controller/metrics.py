@@ -16,6 +16,7 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
 from sealcluster.engine import Report
+from sealcluster.rules import etcd_health
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
 OBJECT = ("namespace", "name")
@@ -33,6 +34,7 @@ class ReportCollector(Collector):
         """Return the current values."""
         ready = GaugeMetricFamily("sealcluster_ready", "1 when the cluster matches its spec and is healthy.", labels=OBJECT)
         blocked = GaugeMetricFamily("sealcluster_blocked", "1 when manual action is required and nothing else can continue.", labels=OBJECT)
+        network = GaugeMetricFamily("sealcluster_network_broken", "1 when pod traffic, Services or DNS are proven broken.", labels=OBJECT)
         hosts = GaugeMetricFamily(
             "sealcluster_hosts", "Number of hosts by state. A host counts in every state that applies.", labels=(*OBJECT, "state")
         )
@@ -57,6 +59,7 @@ class ReportCollector(Collector):
             labels = (view.namespace, view.name)
             ready.add_metric(labels, float(report.ready))
             blocked.add_metric(labels, float(report.conditions[C.STALLED].status is ConditionStatus.TRUE))
+            network.add_metric(labels, float(bool(view.network.faults)))
             running.add_metric(labels, len(report.running))
             planned.add_metric(labels, sum(len(plan.actions) for plan in report.plans.values()))
             for state, number in _host_states(report).items():
@@ -75,7 +78,36 @@ class ReportCollector(Collector):
             if view.backups is not None:
                 backup.add_metric(labels, view.backups.found[0].stored if view.backups.found else 0.0)
         count = GaugeMetricFamily("sealcluster_objects", "SealClusters that this process manages and has observed.", value=len(reports))
-        yield from (count, ready, blocked, hosts, running, planned, problems, expiry, newest, interval, backup)
+        yield from (count, ready, blocked, network, hosts, running, planned, problems, expiry, newest, interval, backup)
+
+
+class EtcdCollector(Collector):
+    """Gauges for the etcd of each SealCluster. They are absent while none of its members answers."""
+
+    def __init__(self, reports: Callable[[], Sequence[Report]]) -> None:
+        self._reports = reports
+
+    def collect(self) -> Iterable[Metric]:
+        """Return the current values."""
+        size = GaugeMetricFamily("sealcluster_etcd_size_bytes", "Size of the database of etcd's fullest member.", labels=OBJECT)
+        used = GaugeMetricFamily("sealcluster_etcd_used_bytes", "The part of that database that is in use.", labels=OBJECT)
+        quota = GaugeMetricFamily("sealcluster_etcd_quota_bytes", "Size at which that member refuses writes.", labels=OBJECT)
+        alarm = GaugeMetricFamily("sealcluster_etcd_alarm", "1 while etcd has this alarm.", labels=(*OBJECT, "alarm"))
+        differences = GaugeMetricFamily(
+            "sealcluster_etcd_member_differences", "Differences between etcd's list of members and the hosts.", labels=OBJECT
+        )
+        for view in (report.view for report in self._reports()):
+            labels, database = (view.namespace, view.name), etcd_health.fullest(view)
+            if database is None:
+                continue
+            size.add_metric(labels, database.size)
+            used.add_metric(labels, database.used)
+            if database.quota:
+                quota.add_metric(labels, database.quota)
+            for name in (etcd_health.NOSPACE, etcd_health.CORRUPT):
+                alarm.add_metric((*labels, name), float(bool(etcd_health.alarms(view, name))))
+            differences.add_metric(labels, len(etcd_health.member_differences(view)))
+        yield from (size, used, quota, alarm, differences)
 
 
 class TrafficCollector(Collector):
@@ -123,6 +155,7 @@ class Metrics:
             "sealcluster_share", "Share of the SealClusters that this process manages, from 0 to 1.", registry=self._registry
         ).set_function(share)
         self._registry.register(ReportCollector(reports))
+        self._registry.register(EtcdCollector(reports))
         self._registry.register(TrafficCollector(traffic))
         self._registry.register(DurationCollector(durations))
 
@@ -141,4 +174,5 @@ def _host_states(report: Report) -> dict[str, int]:
         "unreachable": sum(host.error is not None for host in view.hosts.values()),
         "joined": sum(node is not None for node in nodes.values()),
         "ready": sum(node is not None and node.ready for node in nodes.values()),
+        "pressure": sum(node is not None and bool(node.pressure) for node in nodes.values()),
     }

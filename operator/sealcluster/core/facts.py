@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.generation import Generation
+from sealcluster.core.needs import Needs
+from sealcluster.core.network_facts import NetworkProbe
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,6 +84,29 @@ class ObservedMember:
 
 
 @dataclass(frozen=True, slots=True)
+class EtcdDatabase:
+    """The database of one etcd member. Sizes are bytes."""
+
+    size: int = 0
+    """What counts against the quota. Only a defragmentation lowers it."""
+    used: int = 0
+    """The part that holds objects and their history."""
+    quota: int = 0
+    """0: there is none."""
+    revision: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class EtcdAlarm:
+    """An alarm of etcd. It holds for all members until somebody clears it."""
+
+    name: str
+    """``NOSPACE`` or ``CORRUPT``."""
+    member_id: str = ""
+    """The member that it is about."""
+
+
+@dataclass(frozen=True, slots=True)
 class EtcdFacts:
     """Answers of the etcd member on this host."""
 
@@ -91,6 +116,9 @@ class EtcdFacts:
     members: tuple[ObservedMember, ...] = ()
     version: tuple[int, ...] = ()
     """Of the program that runs; empty: unknown."""
+    database: EtcdDatabase = EtcdDatabase()
+    alarms: tuple[EtcdAlarm, ...] = ()
+    """No member is `healthy` while there is one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,8 +181,19 @@ class HostFacts:
     """True if the kernel supports IPVS."""
     modules_missing: frozenset[str] = frozenset()
     tools_missing: frozenset[str] = frozenset()
+    read_only: frozenset[str] = frozenset()
+    """Those of the requested directories that cannot be written or created."""
+    asked: Needs = field(default_factory=Needs)
+    """The `FactsQuery.needs` that these facts answer."""
+    distribution: tuple[str, ...] = ()
+    """ID and ID_LIKE of os-release: ``rocky``, ``rhel``, ``fedora``."""
+    kernel: str = ""
+    """Release of the kernel that runs."""
+    cgroup_controllers: frozenset[str] = frozenset()
+    """Those that are enabled; empty: unknown."""
+    namespaces_missing: tuple[str, ...] = ()
     disks: Mapping[str, Disk] = field(default_factory=dict)
-    """By path: ``/``, ``/var/lib``."""
+    """By path: ``/``, ``/var/lib``. For preflight also ``/var/lib/kubelet`` and ``/var/lib/containerd``, if they are on other file systems."""
     addresses: frozenset[str] = frozenset()
     ipv6_beside: Mapping[str, str] = field(default_factory=dict)
     """By IPv4 address: a permanent IPv6 address of the same interface."""
@@ -163,6 +202,8 @@ class HostFacts:
     ipv6_default_route: bool = False
     routes: tuple[str, ...] = ()
     """Destinations in CIDR notation, of all routing tables, without default routes."""
+    default_routes: tuple[str, ...] | None = None
+    """The IPv4 routes that `routes` leaves out: ``0.0.0.0/0``, or parts of it. None: unknown."""
     swap_mib: int = 0
     noexec: tuple[str, ...] = ()
     """Directories for the cluster's programs that are on a file system mounted with noexec."""
@@ -226,6 +267,8 @@ class HostFacts:
     """By file name of a static pod's manifest, its first container image."""
     balancer_crash: str = ""
     """Name, exit code and last lines of the container of a load balancer that does not answer, if it has failed again after a restart."""
+    network_probe: NetworkProbe | None = field(default=None, compare=False)
+    """The outcomes of `FactsQuery.network`. Decisions use the verdict on all probes instead."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
     kubelet_certificate: str = ""
@@ -280,6 +323,8 @@ class NodeFacts:
     """Keys of the labels that we set, from an annotation of the Node."""
     our_taints: frozenset[tuple[str, str]] | None = None
     """(key, effect) of the taints that we set, from an annotation of the Node; None: we never changed its taints."""
+    pressure: tuple[str, ...] = ()
+    """Those of its conditions ``DiskPressure``, ``MemoryPressure`` and ``PIDPressure`` that are True."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -297,6 +342,19 @@ class ServingRequest:
 
 
 @dataclass(frozen=True, slots=True)
+class CrowdedDns:
+    """CoreDNS has several pods, and all are on one Node."""
+
+    node: str
+    pod: str
+    """Name of the pod that is missed least."""
+    ready: bool
+    """True if even that pod is Ready."""
+    tried_with: int = 0
+    """Number of other Nodes that could take pods when the move of one of these pods failed; 0: none has."""
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
 
@@ -306,6 +364,7 @@ class ClusterFacts:
     """Names of the hosts whose own API server answers /readyz."""
     dns_ready: bool = False
     """True if at least one CoreDNS pod is Ready, or if the cluster has no CoreDNS Deployment."""
+    crowded_dns: CrowdedDns | None = None
     address_serves: bool = False
     """True if an API server answers /readyz at the control plane's own address."""
     serving_requests: tuple[ServingRequest, ...] = ()

@@ -15,8 +15,10 @@ from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
+from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
+from sealcluster.core.waits import for_health
 
 if TYPE_CHECKING:
     from sealcluster.api import SealClusterSpec
@@ -33,6 +35,13 @@ ARCHITECTURES = ("amd64", "arm64")
 
 ARCH_LABEL = "kubernetes.io/arch"
 """Label that the kubelet sets on its Node."""
+
+
+def is_pod_network(spec: SealClusterSpec, image: ImageInfo) -> bool:
+    """Return True if the spec says that the image is the pod network, else if the image does."""
+    entry = spec.image(image.name)
+    declared = entry.pod_network if entry else None
+    return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +75,9 @@ class ObservedCluster:
     destinations: Mapping[str, ImageInfo] = field(default_factory=dict)
     """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
     cluster: ClusterFacts = field(default_factory=ClusterFacts)
+    network: NetworkVerdict = field(default_factory=NetworkVerdict)
+    retried_at: float | None = None
+    """When a person asked to retry, by the wall clock; None once the pod network's objects were found in place since."""
     pki: PKI | None = field(default=None, repr=False)
     registry_password: str = field(default="", repr=False)
     running: Mapping[str, Action] = field(default_factory=dict)
@@ -176,19 +188,43 @@ class ObservedCluster:
 
     @cached_property
     def registry_hosts(self) -> tuple[HostView, ...]:
-        """Hosts that serve the cluster's registry: those with the role, else the control-plane host on record, else the first fit one.
+        """Hosts whose registry we fill: those with the role, else the control-plane host on record, else the first fit one.
 
-        A host that has been down for REGISTRY_PATIENCE is the last choice.
+        A host that has been down for REGISTRY_PATIENCE is the last choice. In a redundant cluster there is one, and the others copy from it.
         """
         down = {h.name for h in self.desired if h.unreachable_for >= REGISTRY_PATIENCE and self.down(h)}
         named = tuple(h for h in self.desired if "registry" in h.roles)
         if named:
-            return tuple(sorted(named, key=lambda h: h.name in down))
+            return tuple(sorted(named, key=lambda h: h.name in down))[: 1 if self.redundant else None]
         hosts = tuple(h for h in self.control_plane if h.name not in down) or self.control_plane
         recorded = tuple(h for h in hosts if h.entry is not None and h.entry.registry)
+        copies = tuple(h for h in hosts if self.redundant and h.done("registry"))
         claimed = tuple(h for h in hosts if h.done(CLAIM_JOB))
         fit = tuple(h for h in hosts if h.facts is not None and not self.failing(h))
-        return (recorded or claimed or fit or hosts)[:1]
+        return (recorded or copies or claimed or fit or hosts)[:1]
+
+    @cached_property
+    def registry_copies(self) -> tuple[HostView, ...]:
+        """Hosts that keep a copy of the registry, by name: the others with the role or, if none has it, the other control-plane hosts."""
+        if not self.redundant or self.registry is None:
+            return ()
+        hosts = [h for h in self.desired if "registry" in h.roles] or self.control_plane
+        return tuple(sorted((h for h in hosts if h.name != self.registry.name), key=lambda h: h.name))
+
+    def has_registry(self, host: HostView) -> bool:
+        """Tells whether the host is to serve the registry or a copy of it."""
+        return any(h.name == host.name for h in (*self.registry_hosts, *self.registry_copies))
+
+    @cached_property
+    def redundant(self) -> bool:
+        """Tells whether no single host may matter to pulls and DNS. See `StateRecord.redundant`."""
+        is_new = not (self.state.init.attempt or self.initialized or self.state.rebuild or self.adopted)
+        return self.state.redundant or is_new or self._gains_registry_host()
+
+    def _gains_registry_host(self) -> bool:
+        named = [h for h in self.hosts.values() if h.spec is not None and "registry" in h.roles]
+        is_added = any(h.entry is None or "registry" not in h.entry.roles for h in named)
+        return self.initialized and not self.adopted and len(named) > 1 and is_added
 
     @property
     def registry(self) -> HostView | None:
@@ -243,6 +279,11 @@ class ObservedCluster:
     def initialized(self) -> bool:
         """True once a successful `kubeadm init` is on record."""
         return self.state.init.initialized
+
+    @property
+    def by_operator(self) -> bool:
+        """True if an operator manages the cluster; False for the command line, where nothing runs between two commands."""
+        return self.keeps_annotations
 
     @property
     def adopted(self) -> bool:
@@ -302,9 +343,7 @@ class ObservedCluster:
 
     def is_pod_network(self, image: ImageInfo) -> bool:
         """True if the spec says so, else if the image does. Nodes become Ready with it, and it works for hosts that join later."""
-        entry = self.spec.image(image.name)
-        declared = entry.pod_network if entry else None
-        return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
+        return is_pod_network(self.spec, image)
 
     @cached_property
     def rootfs(self) -> ImageInfo | None:
@@ -341,17 +380,17 @@ class ObservedCluster:
     def first_unhealthy(self) -> str:
         """The first thing that is not healthy, for people; empty if everything is."""
         if not self.initialized:
-            return "the control plane"
+            return for_health("the control plane")
         if not self.cluster.reachable:
-            return "an API server"
+            return for_health("an API server")
         for host in self.control_plane:
             if host.name not in self.cluster.ready_control_plane and not host.maintenance:
-                return f"the API server on {host.name}"
+                return for_health(f"the API server on {host.name}", host.name)
         for host in self.desired:
             node = self.node(host)
             if not host.maintenance and (node is None or not node.ready):
-                return f"node {host.name} to be Ready"
-        return "" if self.cluster.dns_ready else "CoreDNS"
+                return for_health(f"node {host.name} to be Ready", host.name)
+        return "" if self.cluster.dns_ready else for_health("CoreDNS")
 
     @property
     def healthy(self) -> bool:

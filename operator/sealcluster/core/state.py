@@ -25,6 +25,8 @@ KEPT_GENERATIONS = 32
 MAINTENANCE = "maintenance"
 KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
+UNKNOWN_MACHINE = "unknown"
+"""Machine ID of a host that did not answer when the records were rebuilt from other hosts."""
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
 
@@ -58,7 +60,7 @@ class InventoryEntry(Record):
     drained: str = ""
     """Why the host is away from work: MAINTENANCE, or for an update the boot ID that it had when its Node was drained. Empty: it is at work."""
     registry: bool = False
-    """True if the host serves or served the cluster's registry. The choice must not depend on which hosts are reachable at the moment."""
+    """True if the host serves or served the cluster's registry, not just a copy. The choice must not depend on which hosts are reachable at the moment."""
     clean: tuple[str, ...] = ()
     """Commands of the image's clean scripts, so that cleaning does not need the image."""
     clean_env: Mapping[str, str] = field(default_factory=dict)
@@ -148,6 +150,8 @@ class Pending(StrEnum):
     """kube-proxy and CoreDNS."""
     NODES = "nodes"
     SECRETS = "secrets"
+    ADDRESSES = "addresses"
+    """What pods in the hosts' network have stored of addresses that have changed, such as Flannel's annotations."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -241,12 +245,20 @@ class StateRecord(Record):
     balanced: bool = False
     """True if every kubelet and kube-proxy has left the control-plane host through which its host joined. Recorded like `hardened`. In clusters of
     earlier releases, they do that at the start of the next update."""
+    redundant: bool = False
+    """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Clusters of earlier releases get it when a
+    second host is given the role registry."""
+    safeguards: bool = False
+    """True if control-plane hosts take a first snapshot at once, and get `rules.safeguards` from commands. Recorded like `hardened`. Other
+    clusters get it with `sealcluster snapshots --schedule`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False
     """True from the start of an adopted cluster's conversion to a built-in image. Until then, nothing is installed or cleaned there."""
     upgrade_start: str = ""
     """Kubernetes version from which the upgrade over several minor versions began; empty at all other times."""
+    network_worked_before: str = ""
+    """Digest of the rollout under way, if the pod network worked before one of its updates began. It then stops where it breaks the network."""
     pki_created: bool = False
     first_keys: Mapping[str, FirstKey] = field(default_factory=dict)
     """By host name, for hosts in the spec that are not in the inventory yet. The inventory then keeps the key."""
@@ -310,6 +322,11 @@ class StateRecord(Record):
         """A copy in which the host is drained for this reason, or at work ("")."""
         entry = self.inventory.get(name)
         return self if entry is None else self.with_host(replace(entry, drained=why))
+
+    def with_machine(self, name: str, machine_id: str, host_key: str) -> StateRecord:
+        """A copy that knows which machine this host is."""
+        entry = self.inventory.get(name)
+        return self if entry is None else self.with_host(replace(entry, machine_id=machine_id, host_key=host_key))
 
     def without_host(self, name: str) -> StateRecord:
         """A copy without this host. If its `kubeadm init` is not known to have succeeded, another host may make the next attempt."""

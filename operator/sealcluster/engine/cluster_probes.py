@@ -8,6 +8,8 @@ from dataclasses import replace
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.ports import Workload
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 
@@ -94,3 +96,12 @@ class ClusterProbes:
                 blockers = ()
             found[name] = blockers
         return found
+
+
+async def network_objects(workload: Workload) -> NetworkObjects | None:
+    """Read the objects of the pod network; None if the API does not answer."""
+    try:
+        return await workload.network_objects()
+    except SealError as error:  # the next observation tries again
+        log.warning("reading the objects of the pod network: %s", error)
+        return None

@@ -12,11 +12,11 @@ from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import SealError
-from sealcluster.core.plan import Action, PhasePlan
+from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.requests import with_approval
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.engine.action_results import ActionResults
+from sealcluster.engine.action_results import CONFLICTS, ActionResults
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.budgets import Budgets, Limits
@@ -96,6 +96,8 @@ class Engine:
         self._observer.desired = desired  # until the next pass has read the record, see `_follow_wanted`
         if desired.spec.paused:  # before the next pass, which first observes every host
             self._scheduler.pause()
+        if desired.retry and desired.retry != old.retry:
+            self._observer.retried_at = self._ports.clock.now()
         if (old.generation, old.retry, old.deleting) != (desired.generation, desired.retry, desired.deleting):
             self._observer.reset_backoff()
         self._changed.set()
@@ -110,6 +112,7 @@ class Engine:
 
         `backups`: also list the backups in the S3 store.
         """
+        self._observer.network.conclusive = True
         await self._state_store.peek()
         await self._observer.observe_all()
         view = self._observer.view({})
@@ -142,7 +145,9 @@ class Engine:
         try:
             await self._state_store.take_over(self._ports.new_id, self._accept)
             self._follow_wanted()
-            await self._observer.observe_all()
+            if self._wanted.retry and not self._wanted.keeps_annotations:  # the operator may have served its annotation long ago
+                self._observer.retried_at = self._ports.clock.now()
+            await self._observer.observe_first()
             self._resolver.forget_others()
             if until is not None:
                 self._until = until
@@ -166,6 +171,18 @@ class Engine:
             await self._resolver.release()
             if self._scheduler.fenced is None:
                 await self._failure_log.flush()
+
+    async def close(self) -> tuple[Problem, ...]:
+        """Do what the phases leave to the end of a command, after `run`. Returns what has failed."""
+        failures, tried = self._observer.failures, set[str]()
+        for _ in range(CONFLICTS):  # an action that met a conflict is planned again, and the last conflict counts as a failure
+            view = self._observer.view({})
+            actions = [a for phase in self._planner.phases.values() for a in phase.closing(view) if a.key not in failures]
+            tried |= {action.key for action in actions}
+            await self._scheduler.finish(view, actions)
+            if self._scheduler.fenced is not None:
+                raise self._scheduler.fenced
+        return tuple(failure.problem for key, failure in failures.items() if key in tried)
 
     def _accept(self, record: StateRecord) -> StateRecord:
         desired = self._wanted
@@ -218,6 +235,7 @@ class Engine:
         report = self._report(view, plans)
         if report.ready:
             self._polling.settled()
+        self._observer.network.changing = self._polling.settling(view.monotonic)
         self._listener(report)
         if self._reported is not None:
             self._reported.release()

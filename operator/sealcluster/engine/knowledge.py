@@ -6,11 +6,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import Host
+from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.observed_cluster import is_pod_network
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import Action, Failure, Hold, Problem
+from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI, ApiServer, Workload
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.state import StateRecord
@@ -19,6 +22,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import SecretCache
+from sealcluster.engine.network_monitor import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.state_store import StateStore
@@ -52,6 +56,11 @@ class Knowledge:
     """Hosts that the last plan wants to drain."""
     began: float = field(default_factory=monotonic)
     """Monotonic time at which this operator began to observe the cluster."""
+    network: NetworkMonitor = field(default_factory=NetworkMonitor)
+    api_observed: bool = False
+    """True once `cluster` is the result of an observation."""
+    retried_at: float | None = None
+    """See `ObservedCluster`."""
     secrets: SecretCache = field(init=False)
     backup_store: BackupStore = field(init=False)
     _hosts: tuple[int, dict[str, Host]] = (0, {})
@@ -82,18 +91,38 @@ class Knowledge:
         """Every host of the spec and of the inventory."""
         return tuple(dict.fromkeys([*(str(h.name) for h in self.desired.spec.hosts), *self.state.inventory]))
 
-    def workload(self) -> Workload:
-        """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address."""
+    def workload(self, *, on_record: bool = False) -> Workload:
+        """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address.
+
+        `on_record`: through those of the inventory, for when no host was observed yet.
+        """
         port = int(self.desired.spec.endpoint.port)
         view = self.control_plane_view()
         foreign = foreign_members(view)
-        hosts = [h for h in view.joined_control_plane if h.name not in foreign]
+        claimed = (h for h in view.hosts.values() if h.entry is not None and h.was_control_plane)
+        hosts = [h for h in (claimed if on_record else view.joined_control_plane) if h.name not in foreign]
         endpoints = [ApiServer(h.name, h.api_address, port) for h in hosts]
         address = self.desired.spec.endpoint.address
         if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):
             endpoints.append(ApiServer("", str(address), port))
         assert self.pki is not None
         return self.ports.workloads.open(f"{self.desired.namespace}/{self.desired.name}", endpoints, view.server_name, self.pki)
+
+    def network_verdict(self) -> NetworkVerdict:
+        """Return whether the network works on the hosts that are at work now."""
+        if not self.api_observed:  # the first probes are under way, and an empty list of Nodes would discard them
+            return NetworkVerdict()
+        self.network.follow(self.desired.spec, self.state, self.cluster, built_in=self.has_built_in_network())
+        return self.network.verdict()
+
+    def has_built_in_network(self) -> bool:
+        """Return True if the built-in pod network was applied. The records tell that before any image is loaded."""
+        spec, state = self.desired.spec, self.state
+        images = next(iter(self.images.values()), ())
+        names = {image.name for image in images if recipe_of(image) and is_pod_network(spec, image)}
+        names |= {name for name, record in state.images.items() if record.recipe and record.ref.startswith(f"{FLANNEL}:")}
+        applied = {name for name, record in state.guests.items() if record.rc == 0}
+        return any(spec.image(name) is not None for name in names & applied)
 
     def control_plane_view(self) -> ClusterView:
         """A view of the control-plane hosts alone: each of thousands of joins asks for it."""
@@ -115,6 +144,8 @@ class Knowledge:
             intermediate=dict(self.intermediate),
             destinations=dict(self.destinations),
             cluster=self.cluster,
+            network=self.network_verdict() if names is None else NetworkVerdict(),
+            retried_at=self.retried_at,
             pki=self.pki,
             registry_password=self.pki.registry_password if self.pki else "",
             running=dict(running),
@@ -144,6 +175,8 @@ def still_observed(known: Knowledge, view: ClusterView) -> bool:
     """True if records, hosts and the cluster's API are as in this view, and nothing waits for another attempt."""
     now = known.state, known.cluster, known.pki, known.problems, known.images
     if known.failures or now != (view.state, view.cluster, view.pki, view.problems, view.images):
+        return False
+    if known.network_verdict() != view.network:
         return False
     return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in known.observations.items())
 

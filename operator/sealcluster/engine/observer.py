@@ -9,13 +9,15 @@ from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy
 from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
+from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
-from sealcluster.engine.cluster_probes import ClusterProbes
+from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
 from sealcluster.engine.connections import FirstHostKeys, remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
@@ -76,11 +78,28 @@ class Observer(Knowledge):
         names = self.names()
         for gone in self.observations.keys() - set(names):
             del self.observations[gone]
+            self.network.saw_host(gone, None, None, monotonic())
         await self.observe_hosts(name for name in names if name not in skip)
         if self.first_keys.recorded(self.state, self.desired.spec) != self.state:
             await self._record_keys()
         await self._keep_secrets()
         await self.observe_cluster()
+
+    async def observe_first(self) -> None:
+        """Observe everything for the first time. The API goes ahead and tells the hosts what to probe, so each is asked once."""
+        await self.load_records()
+        if self.state.init.initialized and self.pki is not None and not self.desired.deleting:
+            await self._prepare_probes()
+        await self.observe_all(records=False)
+
+    async def _prepare_probes(self) -> None:
+        """Read Nodes and network from the control-plane hosts on record. Nothing else is decided by that: they may have left the cluster."""
+        workload, began = self.workload(on_record=True), monotonic()
+        cluster = await workload.facts()
+        objects = await network_objects(workload) if cluster.reachable else None
+        if objects is not None:
+            self.network.follow(self.desired.spec, self.state, cluster, built_in=self.has_built_in_network())
+            self.network.saw_objects(objects, began)
 
     async def observe_hosts(self, names: Iterable[str]) -> None:
         """Observe these hosts side by side. A key that was accepted on first use is on record when this returns."""
@@ -167,7 +186,9 @@ class Observer(Knowledge):
             async with self.budgets.observe:
                 connection = self.ports.hosts.host(reach)
                 self.connections[name] = connection
-                facts = await connection.facts(facts_query(self, name))
+                began = monotonic()
+                probe = self.network.probe_for(name, began)
+                facts = await connection.facts(facts_query(self, name, probe.query if probe else None))
         except SealError as error:
             if number >= observation.finished:
                 self._failed(name, observation, error, number, now)
@@ -180,14 +201,22 @@ class Observer(Knowledge):
         if number < observation.finished:
             return  # an observation that began later was faster
         observation.finished = number
-        observation.facts, observation.facts_from = facts, (reach.address, reach.port)
+        self.network.saw_host(name, facts, probe, began)
+        observation.facts, observation.facts_from = replace(facts, network_probe=None), (reach.address, reach.port)
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
         observation.error, observation.failures, observation.retry_at = None, 0, 0.0
         observation.track_pods(now)
         check_host_certificates(self, name, observation)
-        ours = observation.facts.owner is not None and observation.facts.owner.cluster_id == self.state.cluster_id
-        if ours and observation.facts.fence > self.state.fence:
-            await self.state_store.raise_fence(observation.facts.fence)
+        if facts.owner is not None and facts.owner.cluster_id == self.state.cluster_id:
+            await self._catch_up(name, facts, observation.host_key)
+
+    async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
+        """Record what a host of ours shows and recovered records lack."""
+        if facts.fence > self.state.fence:
+            await self.state_store.raise_fence(facts.fence)
+        entry = self.state.inventory.get(name)
+        if entry is not None and entry.machine_id == UNKNOWN_MACHINE and not self.state_store.read_only:
+            await self.state_store.update(lambda state: state.with_machine(name, facts.machine_id, host_key))
 
     def _failed(self, name: str, observation: Observation, error: SealError, number: int, now: float) -> None:
         observation.finished = number
@@ -201,6 +230,7 @@ class Observer(Knowledge):
         remedy = remedy_for_swap(error, self.state, self.host_spec(name)) or error.remedy
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = None
+        self.network.saw_host(name, None, None, now)
         observation.track_pods(now)
 
     def check_certificates(self) -> None:
@@ -217,9 +247,22 @@ class Observer(Knowledge):
         number = self._started
         facts = await self._probes.facts()
         if number > self._finished:  # one that began earlier may end later
-            self._finished, self.cluster = number, facts
+            self._finished, self.cluster, self.api_observed = number, facts, True
             for name, observation in self.observations.items():
                 observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
+            await self._observe_network_objects()
+
+    async def _observe_network_objects(self) -> None:
+        self.network_verdict()
+        began, retried_at = monotonic(), self.retried_at
+        if retried_at is None and not self.network.objects_due(began):
+            return
+        objects = await network_objects(self.workload()) if self.cluster.reachable else None
+        if objects is None:
+            return
+        self.network.saw_objects(objects, began)
+        if self.retried_at == retried_at and not self.network_verdict().lacks_objects:
+            self.retried_at = None
 
     async def observe_backups(self) -> None:
         """Observe the S3 store."""

@@ -85,6 +85,10 @@ class Scheduler:
             by_host.setdefault(action.host, []).append(action)
             self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
 
+    async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
+        """Carry out these actions side by side, after all others were stopped."""
+        await asyncio.gather(*(self._apply(view, action) for action in actions))
+
     def _blocked_by_job(self, view: ClusterView, action: Action, ours: Sequence[Action]) -> bool:
         """True if an orphaned job blocks this action: one of an earlier operator, or one whose connection was lost.
 
@@ -95,7 +99,8 @@ class Scheduler:
         if host is None or host.facts is None or self._planner.is_teardown(action.phase):
             return False
         exclusive, parallel = self._planner.exclusive_jobs, self._planner.parallel_jobs
-        jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"} - {action.job}
+        jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"} - {action.job} - self._planner.background_jobs
+        ours = [a for a in ours if a.job not in self._planner.background_jobs]
         if action.parallel:
             return bool(jobs & (parallel | exclusive)) or any(a.job in exclusive for a in ours)
         if action.job in exclusive and ours:

@@ -17,6 +17,7 @@ from sealcluster.phases.distribute_rootfs import DistributeRootfs
 from sealcluster.phases.drift_repair import DriftRepair
 from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.phases.etcd_snapshots import EtcdSnapshots
+from sealcluster.phases.etcd_space import EtcdSpace
 from sealcluster.phases.firewall import Firewall
 from sealcluster.phases.hosts_file import HostsFile
 from sealcluster.phases.init_control_plane import InitControlPlane
@@ -35,6 +36,7 @@ from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 from sealcluster.phases.rollout import Rollout
+from sealcluster.phases.spread_dns import SpreadDns
 from sealcluster.phases.teardown import Teardown
 from sealcluster.rules import rootfs_files
 
@@ -58,6 +60,7 @@ PHASES: tuple[Phase, ...] = (
     LoadBalancer(),
     ControlPlaneAddress(),
     DriftRepair(),
+    EtcdSpace(),
     RemoveHosts(),
     Maintenance(),
     ReplaceAuthorities(),
@@ -65,6 +68,7 @@ PHASES: tuple[Phase, ...] = (
     Rollout(),
     NodeSettings(),
     ApplicationImages(),
+    SpreadDns(),
     Kubeconfig(),
     EtcdSnapshots(),
     StoreBackups(),

@@ -26,6 +26,7 @@ from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.render.variables import expand
+from sealcluster.rules import waits
 from sealcluster.rules.applications import installs_tool, sealos_call
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.environment import application_env, host_env
@@ -33,13 +34,14 @@ from sealcluster.rules.etcd_restore import before_restore
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight import CLUSTER, preflight
+from sealcluster.rules.preflight_packages import being_prepared
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
 
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
 INSTALL = ActionType("install", "install {subject}", Stops.NOTHING)
 
-KUBE_PROXY_START = "kube-proxy to start"
+KUBE_PROXY_START = waits.for_health("kube-proxy to start")
 """What the pod network waits for."""
 KUBE_PROXY_PORT = 10256
 """Port of kube-proxy's health check."""
@@ -77,6 +79,9 @@ class ApplicationImages(Phase):
         previous = ""
         for image in (i for i in view.any_images if i.type == "application"):
             total += 1
+            if self._succeeded(view, image) and _must_be_applied_again(view, image):
+                actions.append(self._repetition(view, image))
+                continue
             if self._succeeded(view, image):
                 done += 1
                 continue
@@ -84,7 +89,7 @@ class ApplicationImages(Phase):
                 problems.append(refusal)
             else:
                 actions.append(self._action(view, image, previous))
-            previous = f"image {image.name}, which comes first"
+            previous = waits.for_step(f"image {image.name}, which comes first", self.name, image.name)
         return PhasePlan(tuple(actions), tuple(problems), done=done, total=total)
 
     def _action(self, view: ClusterView, image: ImageInfo, previous: str) -> Action:
@@ -97,6 +102,14 @@ class ApplicationImages(Phase):
         watch = (on,) if waiting_for == KUBE_PROXY_START else ()
         why = "they have not succeeded yet"
         return Action(self.name, RUN, on, why, waiting_for, subject=image.name, watch=watch, job=_job(image))
+
+    def _repetition(self, view: ClusterView, image: ImageInfo) -> Action:
+        """Return the action that applies the pod network again. It is a repair, so it waits for no join and no update."""
+        on = view.leader.name if view.leader is not None else ""
+        waiting_for = "" if on else REACHABLE_API_SERVER
+        return Action(
+            self.name, RUN, on, why="objects of the pod network are gone", waiting_for=waiting_for, subject=image.name, job=_job(image)
+        )
 
     def _refusal(self, view: ClusterView, image: ImageInfo) -> Problem | None:
         """Commands that need the program `sealos` would fail halfway, or skip their work without a word."""
@@ -125,7 +138,7 @@ class ApplicationImages(Phase):
         host = view.hosts.get(record.host) if record is not None and record.rc == STARTED else None
         if host is None or host.facts is not None or host.unreachable_for >= EXPIRY:
             return ""
-        return f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there"
+        return waits.for_time(f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there", host.name)
 
     @staticmethod
     def _runner(view: ClusterView, image: ImageInfo) -> HostView | None:
@@ -147,17 +160,17 @@ class ApplicationImages(Phase):
         if not view.initialized or view.leader is None:
             return REACHABLE_API_SERVER
         if view.updates.outdated_control_plane:
-            return f"{view.updates.outdated_control_plane} to be updated"
+            return waits.update(view.updates.outdated_control_plane)
         if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
-            return f"Kubernetes {view.destination}"
+            return waits.for_step(f"Kubernetes {view.destination}", "rollout")
         early = _needed_for_network(view, image)
         if not early or not _services_work(view, view.leader):
             joining = _needed(view, _joining(view))
             if joining:
-                return KUBE_PROXY_START if early else f"{joining[0].name} to join"
+                return KUBE_PROXY_START if early else waits.join(joining[0])
         registry = view.registry
         if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
-            return "the registry to hold the images"
+            return waits.for_step("the registry to hold the images", "distribute-registry")
         return ""
 
     @staticmethod
@@ -180,7 +193,7 @@ class ApplicationImages(Phase):
             await context.executor.run(host.name, await self._prepared(context, view, host, image), reason=Reason.GUEST_FAILED)
             return
         identity = application_digest(view, image)
-        if not host.done(step, identity) or before_restore(host, step):
+        if not host.done(step, identity) or before_restore(host, step) or _must_be_applied_again(view, image):
             job = await self._prepared(context, view, host, image)
             await self._record(context, image, GuestRecord(identity, STARTED, host.name, context.clock.now()))
             try:
@@ -209,6 +222,18 @@ class ApplicationImages(Phase):
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Whether all commands have succeeded."""
         return {ConditionType.GUESTS_APPLIED: provisioning(plan, "not all of the images' commands have succeeded yet")}
+
+
+def _must_be_applied_again(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if a person has asked to retry since this pod network was applied, and its objects are gone.
+
+    Nobody knows what another network consists of, so that must also leave the cluster unhealthy.
+    """
+    record = view.state.guests.get(image.name)
+    if view.retried_at is None or record is None or record.time >= view.retried_at:
+        return False
+    is_broken = view.network.built_in or not view.healthy or bool(view.network.remark)
+    return view.is_pod_network(image) and view.network.lacks_objects and is_broken
 
 
 def _job(image: ImageInfo) -> str:
@@ -270,7 +295,8 @@ def _joining(view: ClusterView) -> list[HostView]:
     waiting = [h for h in view.desired if not view.joined(h) and not view.failing(h)]
     if all(ours(view, h) for h in waiting):
         return waiting
-    unfit = {c.host for c in preflight(view) if c.blocks and c.scope != CLUSTER}
+    checks = preflight(view)
+    unfit = {c.host for c in checks if c.blocks and c.scope != CLUSTER} - being_prepared(view, checks)
     return [h for h in waiting if ours(view, h) or h.name not in unfit]
 
 

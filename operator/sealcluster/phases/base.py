@@ -12,6 +12,7 @@ from sealcluster.api.status import HostState
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.facts import HostFacts, Snapshot
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
@@ -24,6 +25,10 @@ class Executor(Protocol):
 
     async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
         """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines."""
+        ...
+
+    async def install(self, host: str, installation: Installation) -> None:
+        """Install packages on a host that is not claimed yet. A failure raises a SealError with the package manager's last lines."""
         ...
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
@@ -146,6 +151,8 @@ class Phase(ABC):
     """Journal steps of its jobs beside which nothing else may run on the host."""
     parallel_jobs: ClassVar[frozenset[str]] = frozenset()
     """Journal steps of its jobs that may run beside others on the host."""
+    background_jobs: ClassVar[frozenset[str]] = frozenset()
+    """Journal steps of its jobs that only add to the host's store. Nothing waits for them, not even an exclusive job."""
 
     @abstractmethod
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -154,6 +161,10 @@ class Phase(ABC):
     @abstractmethod
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one action of this phase's plan."""
+
+    def closing(self, view: ClusterView) -> tuple[Action, ...]:
+        """Return the housekeeping that a command does last, also in a paused cluster."""
+        return ()
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Hosts to observe again after this action. `view` gathers the current view: thousands of actions must not do that each."""

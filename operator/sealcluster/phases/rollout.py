@@ -12,6 +12,7 @@ of etcd, which a person has to ask for.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
@@ -29,6 +30,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import cordoned, third_member
@@ -50,7 +52,7 @@ from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, n
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout_estimate import estimate
-from sealcluster.rules.rollout_gate import missing_restore
+from sealcluster.rules.rollout_gate import missing_restore, plan_digest
 from sealcluster.rules.rollout_progress import (
     begins_with_drain,
     needs_drain,
@@ -87,7 +89,7 @@ _FAILURES = {
     TASK_JOB: Reason.TASK_FAILED,
     REBOOT_JOB: Reason.REBOOT_FAILED,
 }
-"""By journal step. All others are scripts of the images."""
+"""By journal step, for all jobs but the scripts of the images."""
 
 
 class Rollout(Phase):
@@ -227,7 +229,7 @@ class Rollout(Phase):
     def _continue(self, view: ClusterView, begun: Sequence[HostView], silent: Sequence[str]) -> Iterator[Action]:
         yield from filter(None, (self._next(view, host) for host in begun))
         for name in silent:
-            yield Action(self.name, UNCORDON, name, BEGUN, "it to answer", watch=(name,))
+            yield Action(self.name, UNCORDON, name, BEGUN, waits.ITS_ANSWER, watch=(name,))
 
     def _next(self, view: ClusterView, host: HostView) -> Action | None:
         """None while other phases bring the new files."""
@@ -235,13 +237,13 @@ class Rollout(Phase):
         if updating and not rootfs_ready(view, host):
             return None
         if updating and needs_kubeadm(view, host):
-            waiting_for = "" if pulled(view, host) else "its container images"
+            waiting_for = "" if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, UPGRADE, host.name, BEGUN, waiting_for, job=UPGRADE_JOB)
         if needs_settings(view, host) and settings_stored(view, host):
             return Action(self.name, CONFIGURE, host.name, BEGUN, job=SETTINGS_JOB)
         if updating:
             script = _next_script(view, host)
-            waiting_for = "" if pulled_or_failed(view, host) else "its container images"
+            waiting_for = "" if pulled_or_failed(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, RUN, host.name, BEGUN, waiting_for, subject=script, job=script)
         job = next_job(view, host)
         if job is not None and job.step == TASK_JOB:
@@ -260,6 +262,8 @@ class Rollout(Phase):
             await executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
+        if action.disruptive:
+            await _record_working_network(context, view)
         if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
             # This release's service may differ. Its restart can move the address, so it waits for a person's update.
             await executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
@@ -275,7 +279,7 @@ class Rollout(Phase):
             if cordoned(view, host):
                 await executor.workload.set_unschedulable(host.name, value=False)
         elif (job := _job(view, host, action)) is not None:
-            await executor.run(host.name, job, reason=_FAILURES.get(job.step, Reason.SCRIPT_FAILED))
+            await executor.run(host.name, job, reason=Reason.SCRIPT_FAILED if action.type is RUN else _FAILURES[job.step])
 
     @staticmethod
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
@@ -305,6 +309,13 @@ class Rollout(Phase):
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
         job = Job(RESTART_PROXY_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
+
+
+async def _record_working_network(context: Context, view: ClusterView) -> None:
+    """Record that the pod network works before this update, so that the rollout stops if it breaks."""
+    rollout = plan_digest(view)
+    if view.network.works and view.state.network_worked_before != rollout:
+        await context.executor.update_state(lambda state: replace(state, network_worked_before=rollout))
 
 
 def _job(view: ClusterView, host: HostView, action: Action) -> Job | None:
@@ -352,11 +363,11 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
     """What is missing until an updated host can take pods again."""
     node = view.node(host)
     if host.is_control_plane and host.name not in view.cluster.ready_control_plane:
-        return "its API server to answer"
+        return waits.ITS_API_SERVER_TO_ANSWER
     if node is None or not node.ready:
-        return "its Node to be Ready"
+        return waits.for_health("its Node to be Ready", waits.OWN_HOST)
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
-        return f"its kubelet to report {view.version} instead of {node.version}"
+        return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
     return not_rebooted(view, host)
 
 

@@ -6,11 +6,10 @@ from collections.abc import Iterable, Iterator
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import MOVE_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import ours
-
-MOVE_JOB = "move"
 
 
 def at_rest(view: ClusterView, host: HostView) -> bool:
@@ -26,6 +25,16 @@ def must_move(view: ClusterView, host: HostView) -> bool:
     if facts is None or not _differs(view, host) or host.foreign or not _is_itself(view, host):
         return False
     return facts.addresses.issuperset(view.wanted_ips(host))
+
+
+def cut_off(view: ClusterView, host: HostView) -> bool:
+    """True if the host has lost an address with which it runs."""
+    return host.facts is not None and not host.facts.addresses.issuperset(view.ips(host))
+
+
+def cannot_stay(view: ClusterView, host: HostView) -> bool:
+    """True if the host does not work until it has moved. Others can wait for their turn at their former address."""
+    return must_move(view, host) and (cut_off(view, host) or bool(moved_from(host)))
 
 
 def _differs(view: ClusterView, host: HostView) -> bool:

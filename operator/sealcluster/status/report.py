@@ -20,7 +20,8 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
-from sealcluster.status.conditions import HEALTH, Assessment, Cause, summarize
+from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
+from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +70,8 @@ class Report:
     @property
     def unhealthy(self) -> bool:
         """True if everything is applied and the nodes are healthy, but another condition prevents Ready, and waiting does not help."""
-        return self.assessment.applied and self.assessment.working is None and self.view.healthy and not self.running and not self.ready
+        has_explanation = self.view.healthy or bool(self.view.network.faults)
+        return self.assessment.applied and self.assessment.working is None and has_explanation and not self.running and not self.ready
 
     def blocked_by(self, action: Action) -> str:
         """Pods and disruption budgets that would block this drain now; empty: none, or it is no drain."""
@@ -128,7 +130,8 @@ def make_report(
     applied = finished and all(_only_down(view, p) for p in problems) and not view.deleting
     details = _details(view, phases, plans, problems)
     step = _step(phases, plans, running)
-    waiting_for = _unhealthy(view, details) if settling and not found else ""
+    network_starts = view.network.built_in and bool(view.network.doubt) and view.healthy
+    waiting_for = _unhealthy(view, details) if (settling or network_starts) and not found else ""
     assessment = Assessment(
         details=details,
         applied=applied,
@@ -248,12 +251,14 @@ def _next_action(view: ClusterView, plans: Mapping[str, PhasePlan], stuck: Abstr
 
 def _unhealthy(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
     """The first thing that prevents Ready although everything is applied; empty if nothing does. A refused spec needs a person."""
+    if view.network.faults:
+        return f"the pod network: {view.network.fault}"
     if view.first_unhealthy:
         return view.first_unhealthy
-    return next(
-        (f"the condition {kind.value}" for kind in HEALTH if kind is not C.SPEC_VALID and details[kind].status is not ConditionStatus.TRUE),
-        "",
-    )
+    kind = first_failing(details, (kind for kind in HEALTH if kind is not C.SPEC_VALID))
+    if kind is C.NETWORK_HEALTHY:
+        return f"the pod network: {view.network.doubt}"
+    return "" if kind is None else f"the condition {kind.value}"
 
 
 def _succeeded(view: ClusterView, image: str) -> bool:
@@ -293,6 +298,7 @@ def _details(
     if not view.images:
         details[C.IMAGE_AVAILABLE] = ConditionValue.unknown()
     details.update(_control_plane(view))
+    details[C.NETWORK_HEALTHY] = _network(view)
     for name, phase in phases.items():
         details.update(phase.conditions(view, plans.get(name, PhasePlan())))
     if view.initialized and not view.images:  # without the images nobody knows what should be on the hosts
@@ -337,31 +343,68 @@ def _control_plane(view: ClusterView) -> dict[C, ConditionValue]:
         if silent
         else _nodes(view, view.control_plane, "control-plane node")
     )
-    etcd = etcd_state(view)
-    unhealthy = sorted({h.name for h in view.control_plane} - etcd.healthy)
-    found[C.ETCD_HEALTHY] = (
-        ConditionValue.unknown(message="no control-plane host can be observed")
-        if all(h.facts is None for h in view.control_plane)
-        else ConditionValue.false(
-            Reason.ETCD_UNHEALTHY, f"{etcd.healthy_voters} of {len(etcd.voters)} voting members are healthy; not: {', '.join(unhealthy)}"
-        )
-        if unhealthy or etcd.learners or len(etcd.voters) != len(view.control_plane)
-        else ConditionValue.true(message=_counted(len(etcd.voters), "voting member"))
-    )
+    found[C.ETCD_HEALTHY] = _etcd(view)
     found[C.WORKERS_READY] = _nodes(view, view.workers, "worker")
     if found[C.WORKERS_READY].status is ConditionStatus.TRUE and view.cluster.reachable and not view.cluster.dns_ready:
         found[C.WORKERS_READY] = ConditionValue.false(Reason.NODES_NOT_READY, "no CoreDNS pod is Ready, so that no name can be resolved")
     return found
 
 
+def _etcd(view: ClusterView) -> ConditionValue:
+    """Judges etcd by its alarms, its list of members and their health, in this order."""
+    if all(h.facts is None for h in view.control_plane):
+        return ConditionValue.unknown(message="no control-plane host can be observed")
+    if alarms(view, NOSPACE):
+        return ConditionValue.false(Reason.ETCD_FULL, "etcd refuses writes (alarm NOSPACE): its database has reached its quota")
+    if differences := member_differences(view):
+        return ConditionValue.false(Reason.ETCD_MEMBERS_DIFFER, "; ".join(differences))
+    etcd = etcd_state(view)
+    unhealthy = sorted({h.name for h in view.control_plane} - etcd.healthy)
+    if unhealthy or etcd.learners or len(etcd.voters) != len(view.control_plane):
+        text = f"{etcd.healthy_voters} of {len(etcd.voters)} voting members are healthy; not: {', '.join(unhealthy)}"
+        return ConditionValue.false(Reason.ETCD_UNHEALTHY, text)
+    return ConditionValue.true(message="; ".join(filter(None, (_counted(len(etcd.voters), "voting member"), space_warning(view)))))
+
+
+def _pressure(view: ClusterView, hosts: Sequence[HostView]) -> str:
+    """Names the Nodes of these hosts that are under pressure; empty if none is."""
+    nodes = [node for host in hosts if (node := view.node(host)) and node.pressure]
+    more = f" (and {len(nodes) - 10} more)" if len(nodes) > 10 else ""
+    return ", ".join(f"{node.name} has {' and '.join(node.pressure)}" for node in nodes[:10]) + more
+
+
+def _network(view: ClusterView) -> ConditionValue:
+    """Return whether the pod network, Services and DNS work."""
+    verdict = view.network
+    if verdict.faults:
+        return ConditionValue.false(Reason.NETWORK_UNHEALTHY, verdict.fault)
+    if verdict.doubt and verdict.built_in:
+        return ConditionValue.false(Reason.PROVISIONING, f"it is being checked: {verdict.doubt}")
+    if verdict.doubt:
+        return ConditionValue.unknown(message=f"it is being checked: {verdict.doubt}")
+    if not verdict.works:
+        return ConditionValue.unknown(message="no host with a Ready Node can be probed")
+    if not view.cluster.dns_ready:
+        return ConditionValue.unknown(message="DNS cannot be probed while no CoreDNS pod is Ready")
+    hosts = _counted(verdict.hosts, "host")
+    if verdict.remark:
+        return ConditionValue.true(message=f"nothing is proven broken on {hosts}; {verdict.remark}")
+    if not verdict.built_in:
+        return ConditionValue.true(message=f"nothing is proven broken on {hosts}")
+    return ConditionValue.true(message=f"pod traffic, Services and DNS work on {hosts}")
+
+
 def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> ConditionValue:
-    """Whether the Nodes of these hosts are Ready."""
+    """Whether the Nodes of these hosts are Ready and take pods."""
     aside = [h.name for h in hosts if h.maintenance]
     hosts = [h for h in hosts if not h.maintenance]
     unready = [h.name for h in hosts if not ((n := view.node(h)) and n.ready)]
+    pressure = _pressure(view, hosts)
     if unready:
         ready = f"{len(hosts) - len(unready)} of {len(hosts)} {what}s are Ready"
-        return ConditionValue.false(Reason.NODES_NOT_READY, f"{ready}; not: {', '.join(unready[:10])}")
+        return ConditionValue.false(Reason.NODES_NOT_READY, "; ".join(filter(None, (ready, f"not: {', '.join(unready[:10])}", pressure))))
+    if pressure:
+        return ConditionValue.false(Reason.NODE_PRESSURE, f"{pressure}: the kubelet evicts pods and refuses new ones")
     if aside:
         return ConditionValue.true(message=f"{_counted(len(hosts), what)} Ready; in maintenance: {', '.join(aside[:10])}")
     if not hosts:

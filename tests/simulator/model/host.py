@@ -12,11 +12,14 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.look import Look
+from sealcluster.core.needs import Installation
+from sealcluster.core.network_facts import Outcome
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
 from sealcluster.host.output import managed_by_another
+from sealcluster.rules.distribute_registry import COPY_JOB
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
@@ -26,13 +29,14 @@ from simulator.model.interpreter import carry_out
 from simulator.model.jobs import JobRun
 from simulator.model.machine import Machine
 from simulator.model.model import Model
+from simulator.model.pod_network import PROBE_TIMEOUT
 
 CONNECT_TIMEOUT = 10.0
 KEEPALIVE = 15.0
 """Seconds after which a lost connection is detected."""
 CHUNK = 1 << 20
 BYTES_PER_SECOND = 100 << 20
-INDEPENDENT = frozenset({"OfferParts", "GenerateCSRs", "InstallCertificates", "RestartPods", "TakeSnapshot"})
+INDEPENDENT = frozenset({"OfferParts", "GenerateCSRs", "InstallCertificates", "RestartPods", "TakeSnapshot", "SetSafeguards"})
 """Operations that use no shared files. They may run next to others."""
 EXCLUSIVE = frozenset(
     {
@@ -134,7 +138,10 @@ class ModelHost:
         machine = await self._connect("facts")
         async with self._require_connection(machine, "gathering facts"):
             await asyncio.sleep(observe.probing(self.model, machine, query))
-            return observe.host_facts(self.model, machine, query, self.clock.now())
+            facts = observe.host_facts(self.model, machine, query, self.clock.now())
+            if Outcome.SILENT in (facts.network_probe or {}).values():
+                await asyncio.sleep(PROBE_TIMEOUT)
+            return facts
 
     async def look(self) -> Look:
         """Describe a host of a foreign cluster."""
@@ -185,7 +192,9 @@ class ModelHost:
             for cut in machine.jobs.interrupt():
                 self.model.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
         for other in machine.jobs.running():
-            if FENCE not in (job.step, other.key[0]) and conflicts_with(type(job.op).__name__, other.kind):  # the fence step writes no file
+            # The fence step writes no file, and a copy of the registry only adds blobs to the store.
+            harmless = not {FENCE, COPY_JOB}.isdisjoint((job.step, other.key[0])) and not job.step == other.key[0] == COPY_JOB
+            if not harmless and conflicts_with(type(job.op).__name__, other.kind):
                 self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
         flushed = not is_repeatable(job.op)
         run = JobRun(key, type(job.op).__name__)
@@ -193,6 +202,20 @@ class ModelHost:
         machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.model.now() + machine.skew), flushed=flushed)
         run.task = self.model.spawn(self._carry_out(machine, job, run), f"{machine.name}/{job.step}#{attempt}")
         return run
+
+    async def install(self, installation: Installation) -> JobResult:
+        """Install packages. Nothing comes of it if the machine goes down meanwhile."""
+        machine = await self._connect("connect")
+        if machine.owner is not None:
+            return JobResult(77, "the host belongs to a cluster by now")
+        self.model.note(f"{machine.name}: install {' '.join(installation.packages)}")
+        async with self._require_connection(machine, "installing packages"):
+            await asyncio.sleep(20 * machine.slow)
+        if not machine.hardware.repository or machine.files.full:
+            return JobResult(100, f"E: Unable to locate package {installation.packages[0]}")
+        machine.hardware.tools_missing -= installation.provides.commands
+        machine.hardware.modules_missing -= installation.provides.modules
+        return JobResult(0)
 
     async def announce(self, fence: Fence) -> None:
         """Show the machine a generation of the records."""

@@ -14,6 +14,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
     firewall_ops,
     foreign,
     kubeadm,
+    safeguard_ops,
 )
 from simulator.model.execution import MODELS, Execution, Failed
 from simulator.model.files import DiskFull
@@ -33,7 +34,7 @@ async def carry_out(run: Execution) -> JobResult:
     except DiskFull as error:
         run.log.append(str(error))
         rc = 1
-    return JobResult(rc, "\n".join(run.log[-LOG_LINES:]), run.output if rc == 0 else "", run.now - started)
+    return JobResult(rc, "\n".join(run.log[-LOG_LINES:]), run.output, run.now - started)
 
 
 async def _dispatch(run: Execution) -> None:

@@ -24,6 +24,8 @@ class ModelNode:
     control_plane: bool
     pod_subnet: str = ""
     arch: str = "amd64"
+    tunnel_address: str = ""
+    """Where the other hosts send the traffic for its pods. Its agent of the pod network writes it when it starts."""
     boot_id: str = ""
     addresses: frozenset[str] = frozenset()
     """Its name and its address."""
@@ -42,6 +44,7 @@ class ModelNode:
     ready: bool = False
     pods: int = 0
     """Number of pods to evict."""
+    pressure: tuple[str, ...] = ()
 
 
 @dataclass
@@ -73,7 +76,15 @@ class ModelKube:
     """When each pod of kube-proxy's latest rollout runs."""
     drained_without_proxy: set[str] = field(default_factory=set)
     """Nodes whose pods were evicted during such a rollout."""
+    dns_nodes: list[str] = field(default_factory=list)
+    """Nodes of the two pods of CoreDNS. Empty until kubeadm's latest Deployment has pods."""
+    dns_pinned: bool = False
+    """True if the scheduler has no other Node for a pod of CoreDNS than its present one."""
+    dns_tried_with: int = 0
+    dns_evictions: int = 0
     cni: bool = False
+    network_deleted: bool = False
+    """True if somebody has deleted the pod network's DaemonSet. Nodes stay Ready, because its files stay on the hosts."""
     guests: set[str] = field(default_factory=set)
     """Names of the applied applications."""
     blocked_evictions: dict[str, str] = field(default_factory=dict)
@@ -93,6 +104,7 @@ class ModelKube:
     former_etcd: list[EtcdCluster] = field(default_factory=list)
     """Clusters that restores and rebuilds have replaced. Machines that still have their data go on with them."""
     _uids: int = 0
+    _names_by_subnet: dict[str, str] = field(default_factory=dict)
 
     def add_node(self, name: str, machine: str, *, control_plane: bool, taints: tuple[Taint, ...], arch: str) -> ModelNode:
         """Register a Node. A kubelet with the name of an existing Node takes it over."""
@@ -106,11 +118,28 @@ class ModelKube:
         node.control_plane = node.control_plane or control_plane
         return node
 
+    def node_with_subnet(self, subnet: str) -> ModelNode | None:
+        """Return the Node whose pods have addresses from this network. Thousands of hosts ask, so it remembers the names."""
+        node = self.nodes.get(self._names_by_subnet.get(subnet, ""))
+        if node is not None and node.pod_subnet == subnet:
+            return node
+        self._names_by_subnet = {node.pod_subnet: name for name, node in self.nodes.items()}
+        return self.nodes.get(self._names_by_subnet.get(subnet, ""))
+
     def request_serving_certificate(self, node: str, names: frozenset[str]) -> None:
         """A kubelet asks for its serving certificate."""
         self._uids += 1
         name = f"csr-{self._uids}"
         self.serving_requests[name] = ServingRequest(name, "1", node, names)
+
+    def schedule_dns(self) -> None:
+        """Give the pods of CoreDNS Nodes. Those of a new Deployment share the first one; a successor prefers another."""
+        able = [name for name, node in self.nodes.items() if node.ready and not node.unschedulable]
+        if able and not self.dns_nodes:
+            self.dns_nodes = [able[0]] * 2
+        for place, name in enumerate(self.dns_nodes if able else ()):
+            if name not in self.nodes:
+                self.dns_nodes[place] = min(able, key=self.dns_nodes.count)
 
     def token_valid(self, token: str, now: float) -> bool:
         """True if the API accepts this bootstrap token."""

@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator
 
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
+from sealcluster.core.needs import USUAL, Needs
+from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
 from simulator.model.control_plane import etcd_version
@@ -40,6 +42,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     now = model.now()
     rotate_kubelet_certificate(machine, model.machines.values(), now)
     hardware = machine.hardware
+    needs = USUAL | query.needs if query.preflight else Needs()
     since, bridge = machine.bridge
     files = machine.managed_files() | {
         path: ManagedFile("", machine.files.sha256(path)) for path in query.files if path not in machine.managed
@@ -55,8 +58,13 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         cgroup=hardware.cgroup,
         systemd=hardware.systemd,
         ipvs=hardware.ipvs,
-        modules_missing=hardware.modules_missing if query.preflight else frozenset(),
-        tools_missing=hardware.tools_missing if query.preflight else frozenset(),
+        modules_missing=hardware.modules_missing & needs.modules,
+        tools_missing=hardware.tools_missing & needs.commands,
+        read_only=hardware.read_only & needs.paths,
+        asked=query.needs,
+        distribution=hardware.distribution if query.preflight else (),
+        kernel="6.1.0-28" if query.preflight else "",
+        default_routes=hardware.default_routes if query.preflight else None,
         disks=machine.disks(),
         addresses=model.network.addresses_of(machine)
         | ({bridge} if since == (machine.boots, machine.era) else frozenset())
@@ -95,6 +103,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         manifests=machine.files.names(MANIFESTS),
         static_pods=machine.static_pods(),
         pod_images=_pod_images(machine),
+        network_probe=_network_probe(model, machine, query.network),
         kubelet_server=machine.files.text(KUBELET_CONF).removeprefix("server: ").strip(),
         kubelet_certificate=machine.files.text(KUBELET_CERTIFICATE),
         previous_versions=frozenset(machine.previous_manifests),
@@ -102,6 +111,17 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         etcd=_etcd(model, machine, now) if query.etcd else None,
         snapshots=machine.snapshots,
     )
+
+
+def _network_probe(model: Model, machine: Machine, query: NetworkQuery | None) -> NetworkProbe | None:
+    if query is None:
+        return None
+    planes, now = model.control_planes, model.now()
+    kube = planes.of(machine)
+    servers = (model.machines.get(member.machine) for member in kube.etcd.members.values()) if kube is not None else ()
+    reached = (server for server in servers if server is not None and model.network.reaches(machine, server))
+    api_answers = kube is not None and any(planes.api_up(server, kube, now) for server in reached)
+    return planes.pod_network.probe(machine, kube, query, now, api_answers=api_answers)
 
 
 def _pod_images(machine: Machine) -> dict[str, str]:
@@ -130,8 +150,9 @@ def _etcd(model: Model, machine: Machine, now: float) -> EtcdFacts | None:
         return None
     etcd = model.control_planes.etcd_of(machine, kube)
     member = etcd.members.get(member_id)
-    if member is None or not model.control_planes.etcd_runs(machine, member, now):
+    if member is None or not model.control_planes.etcd_runs(machine, member, now) or now < member.busy_until:
         return None
     healthy = model.control_planes.etcd_healthy(machine, kube, now)
     members = etcd.member_list() if healthy else ()  # reading the list needs the quorum
-    return EtcdFacts(etcd.id, member_id, healthy and not etcd.alarm, members, etcd_version(machine))
+    alarms = tuple(sorted(etcd.alarms, key=repr))
+    return EtcdFacts(etcd.id, member_id, healthy and not alarms, members, etcd_version(machine), etcd.database(member), alarms)

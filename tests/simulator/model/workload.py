@@ -8,9 +8,11 @@ from collections.abc import Callable, Mapping, Sequence
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
-from sealcluster.core.facts import ClusterFacts, NodeFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, NodeFacts, ServingRequest
+from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
+from simulator.model.etcd import NO_SPACE
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
 
@@ -46,7 +48,12 @@ class ModelWorkload:
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
         dns = any(node.ready for node in kube.nodes.values())
         return ClusterFacts(
-            reachable=True, nodes=nodes, ready_control_plane=frozenset(ready) - {""}, address_serves="" in ready, dns_ready=dns
+            crowded_dns=_crowded_dns(kube),
+            reachable=True,
+            nodes=nodes,
+            ready_control_plane=frozenset(ready) - {""},
+            address_serves="" in ready,
+            dns_ready=dns,
         )
 
     def _ready(self, kube: ModelKube | None) -> list[str]:
@@ -72,23 +79,34 @@ class ModelWorkload:
         self._model.control_planes.sync_nodes(kube, self._model.now())
         return kube
 
+    async def _writable(self, what: str) -> ModelKube:
+        kube = await self._kube(what)
+        if kube.etcd.alarms:
+            raise TransientError(f"{what}: 500 {NO_SPACE}", reason=Reason.ENDPOINT_UNREACHABLE)
+        return kube
+
+    async def network_objects(self) -> NetworkObjects:
+        """The objects of the pod network, Services and DNS."""
+        kube = await self._kube("reading the pod network")
+        return self._model.control_planes.pod_network.objects(kube, self._model.now())
+
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""
         return (await self._kube("reading kubeadm's configuration")).version
 
     async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
         """Change the stored ClusterConfiguration."""
-        kube = await self._kube("changing kubeadm's configuration")
+        kube = await self._writable("changing kubeadm's configuration")
         kube.cluster_configuration = change(kube.cluster_configuration)
 
     async def ensure_token(self, token: str, ttl: float) -> None:
         """Create a bootstrap token or extend it."""
-        kube = await self._kube("creating a bootstrap token")
+        kube = await self._writable("creating a bootstrap token")
         kube.tokens[token] = max(kube.tokens.get(token, 0.0), self._model.now() + ttl)
 
     async def patch_node(self, name: str, labels: Mapping[str, str | None], taints: Sequence[tuple[str, str, str]] | None) -> None:
         """Set labels and taints."""
-        node = self._node(await self._kube(f"patching node {name}"), name)
+        node = self._node(await self._writable(f"patching node {name}"), name)
         for key, value in labels.items():
             if value is None:
                 node.labels.pop(key, None)
@@ -103,7 +121,7 @@ class ModelWorkload:
 
     async def set_unschedulable(self, name: str, value: bool) -> None:
         """Cordon or uncordon a node."""
-        node = self._node(await self._kube(f"cordoning node {name}"), name)
+        node = self._node(await self._writable(f"cordoning node {name}"), name)
         if node.unschedulable != value:
             node.unschedulable = node.cordoned = value
 
@@ -115,13 +133,14 @@ class ModelWorkload:
 
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Evict half of the node's pods. Returns the number of remaining pods, and why an eviction is blocked."""
-        kube = await self._kube(f"evicting pods of {node}")
+        kube = await self._writable(f"evicting pods of {node}")
         found = self._node(kube, node)
         blocked = kube.blocked_evictions.get(node, "")
         if blocked:
             return max(found.pods, 1), blocked
         if found.ready and any(until > self._model.now() for until in kube.proxies_replaced_at):
             kube.drained_without_proxy.add(node)
+        kube.dns_nodes = ["" if name == node else name for name in kube.dns_nodes]
         left, found.pods = found.pods // 2, found.pods // 2
         return left, ""
 
@@ -139,13 +158,21 @@ class ModelWorkload:
         del kube.nodes[name]
         self._model.note(f"node {name} deleted")
 
+    async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
+        """Evict one pod of CoreDNS."""
+        kube = await self._writable("evicting a pod of CoreDNS")
+        kube.dns_evictions += 1
+        if kube.dns_nodes == [crowded.node] * 2 and not kube.dns_pinned:
+            kube.dns_nodes[1] = ""
+        kube.dns_tried_with = other_nodes if _crowded_dns(kube) else 0
+
     async def encrypt_secrets(self) -> None:
         """Write every Secret again."""
-        (await self._kube("encrypting Secrets")).encrypted_at = self._model.now()
+        (await self._writable("encrypting Secrets")).encrypted_at = self._model.now()
 
     async def bind_roles(self, *, admins: bool) -> None:
         """Create kubeadm's role bindings."""
-        (await self._kube("creating role bindings")).admins_bound |= admins
+        (await self._writable("creating role bindings")).admins_bound |= admins
 
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """Requests of kubelets for serving certificates."""
@@ -153,7 +180,7 @@ class ModelWorkload:
 
     async def decide(self, request: ServingRequest, *, approve: bool) -> None:
         """Approve or deny a request. After a denial, the kubelet asks for the addresses that its Node has now."""
-        kube = await self._kube(f"deciding on {request.name}")
+        kube = await self._writable(f"deciding on {request.name}")
         found = kube.serving_requests.pop(request.name, None)
         if found is not None and approve:
             kube.serving[found.node] = found.names
@@ -165,6 +192,12 @@ class ModelWorkload:
         if node is None:
             raise TransientError(f"finding node {name}: 404 not found")
         return node
+
+
+def _crowded_dns(kube: ModelKube) -> CrowdedDns | None:
+    kube.schedule_dns()
+    node = kube.nodes.get(kube.dns_nodes[0]) if len(set(kube.dns_nodes)) == 1 else None
+    return CrowdedDns(node.name, "coredns-1", node.ready, kube.dns_tried_with) if node is not None else None
 
 
 def _facts(node: ModelNode) -> NodeFacts:
@@ -182,4 +215,5 @@ def _facts(node: ModelNode) -> NodeFacts:
         taints=node.taints,
         our_labels=node.our_labels,
         our_taints=node.our_taints,
+        pressure=node.pressure,
     )

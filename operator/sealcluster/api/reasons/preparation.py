@@ -87,7 +87,7 @@ PREPARATION: Mapping[Reason, Entry] = {
         TERMINAL,
         "A field was changed that cannot be changed in a running cluster.",
         "Restore the previous value. Another value needs a new cluster: set spec.deletionPolicy to Reset, delete the SealCluster (this cleans all "
-        "hosts), and create it again. For another node address, only remove that host and add it again.",
+        "hosts), and create it again. An adopted host can get another node address once it is converted.",
     ),
     Reason.SECRET_MISSING: for_cluster(
         C.CREDENTIALS_VALID,
@@ -144,7 +144,7 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.CLOCK_SKEW: for_host(
         C.PREFLIGHT_PASSED,
         TERMINAL,
-        "The host's clock differs too much from the clocks of the other hosts.",
+        "The host's clock differs too much from the clocks of the other hosts, or from that of the computer that runs SealCluster.",
         "Set the clock, and run a time service such as chrony.",
     ),
     Reason.DUPLICATE_HOSTNAME: for_cluster(
@@ -163,7 +163,8 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.PREFLIGHT_PASSED,
         TERMINAL,
         "The host belongs to another SealCluster.",
-        "Remove the host from that cluster first, or correct the address. Nothing has been changed on the host.",
+        "Remove the host from that cluster first, or correct the address. If that cluster's records are lost, "
+        "`sealcluster recover --from-host` gets them back. Nothing has been changed on the host.",
     ),
     Reason.HOST_IDENTITY_CHANGED: for_host(
         C.PREFLIGHT_PASSED,

@@ -18,6 +18,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import Format, ManagementOptions
 from sealcluster.cli.output import failure_details, status_tree
 from sealcluster.cli.output.columns import columns
+from sealcluster.cli.output.newer_recipes import recipe_lines
 from sealcluster.cli.session import acknowledge, refuse_ineffective
 from sealcluster.cli.state import handover
 from sealcluster.cli.state.records import cluster_names
@@ -84,23 +85,28 @@ def watch(
 
 def _view(body: Body) -> status_tree.StatusView:
     hosts = [Host.model_validate(host) for host in body["spec"]["hosts"]]
-    return status_tree.StatusView(body["metadata"]["name"], SealClusterStatus.model_validate(body.get("status") or {}), hosts)
+    found = SealClusterStatus.model_validate(body.get("status") or {})
+    return status_tree.StatusView(body["metadata"]["name"], found, hosts, rewrite=str)  # no flag reaches an operator
 
 
 def plan(context: Context, management: ManagementOptions, cluster: str | None, output: Format) -> int:
     """Prints the plan of the operator (status.plan) and returns the number of its steps."""
     body = _read(context, management, cluster)
-    found = SealClusterStatus.model_validate(body.get("status") or {}).plan
+    reported = SealClusterStatus.model_validate(body.get("status") or {})
+    found, recipes = reported.plan, reported.newer_recipes or ()
     if output is not Format.TEXT:
-        emit(found.dump() if found else {"total": 0, "steps": []}, output)
+        document = found.dump() if found else {"total": 0, "steps": []}
+        if recipes:
+            document["newerRecipes"] = [newer.dump() for newer in recipes]
+        emit(document, output)
         return found.total if found else 0
     name = body["metadata"]["name"]
     if found is None:
-        show([f"plan for {name}: nothing to do"])
+        show([f"plan for {name}: nothing to do", *recipe_lines(recipes)])
         return 0
     rows = [[step.host or "cluster", step.phase, planned(step)] for step in found.steps]
     more = [f"  … and {found.total - len(rows)} more"] if found.total > len(rows) else []
-    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more])
+    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more, *recipe_lines(recipes)])
     return found.total
 
 
@@ -208,6 +214,11 @@ def read_status(context: Context, management: ManagementOptions, cluster: str | 
     """Returns name and status of the object."""
     shown = _view(_read(context, management, cluster))
     return shown.name, shown.status
+
+
+def read_object(context: Context, management: ManagementOptions, cluster: str | None) -> Body:
+    """Returns the object as the API server has it."""
+    return _read(context, management, cluster)
 
 
 def _check_lost_hosts(body: Body, lost: Mapping[str, str]) -> None:

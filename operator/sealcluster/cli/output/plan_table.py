@@ -6,8 +6,11 @@ from typing import Any
 
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.output.columns import columns
+from sealcluster.cli.output.newer_recipes import recipe_lines
+from sealcluster.cli.remedies import in_commands
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
+from sealcluster.status.newer_recipes import newer_recipes
 
 
 def steps(report: Report) -> list[Action]:
@@ -29,8 +32,9 @@ def document(report: Report) -> dict[str, Any]:
                 "phase": action.phase,
                 "what": action.title,
                 "why": action.why,
-                "waitingFor": action.waiting_for or None,
-                "after": action.waiting_for or None,  # deprecated
+                "waitingFor": str(action.waiting_for) or None,
+                "after": str(action.waiting_for) or None,  # deprecated
+                "awaits": _awaited(action),
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
             }
@@ -41,13 +45,14 @@ def document(report: Report) -> dict[str, Any]:
                 "host": problem.host or None,
                 "reason": problem.reason,
                 "message": problem.message,
-                "remedy": cli_remedy(problem.remedy) or None,
-                "hint": cli_remedy(problem.remedy) or None,  # deprecated
+                "remedy": in_commands(problem.remedy) or None,
+                "hint": in_commands(problem.remedy) or None,  # deprecated
                 "needsPerson": problem.terminal,
                 "concernsCluster": problem.cluster,
             }
             for problem in report.problems
         ],
+        "newerRecipes": [newer.dump() for newer in newer_recipes(report.view)],
     }
 
 
@@ -72,7 +77,14 @@ def lines(report: Report) -> list[str]:
     if report.problems:
         found += ["problems"] if actions else [f"plan for {report.view.name}: no step can run"]
         found += [line for problem in report.problems for line in _problem(problem)]
-    return found
+    return found + recipe_lines(newer_recipes(report.view))
+
+
+def _awaited(action: Action) -> dict[str, str | None] | None:
+    awaited = action.awaited
+    if awaited is None:
+        return None
+    return {"kind": awaited.kind.value, "host": awaited.host or None, "phase": awaited.phase or None}
 
 
 def _step(action: Action) -> list[str]:

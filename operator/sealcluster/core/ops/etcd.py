@@ -24,6 +24,29 @@ class EtcdMember(Op):
         return Inputs({"action": self.action, "member_id": self.member_id, "url": self.url})
 
 
+@operation(script="op_defragment_etcd", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class DefragmentEtcd(Op):
+    """Shrink the database of the etcd member on this host to what it holds. The member answers nobody meanwhile."""
+
+    used: int
+    """Bytes that the new database may take beside the old one."""
+    compact: int = 0
+    """Revision before which all members first drop the history; 0: they keep it."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"used": self.used, "compact": self.compact})
+
+
+@operation(script="op_clear_space_alarm", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class ClearSpaceAlarm(Op):
+    """Clear etcd's alarm NOSPACE, so that it accepts writes again. Fails if etcd has another alarm."""
+
+    def inputs(self) -> Inputs:
+        return Inputs()
+
+
 @operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class PatchEtcd(Op):
@@ -58,7 +81,7 @@ class PrepareRestore(Op):
     """Check that this host can take part in a restore. The host with the snapshot builds the new data. Nothing stops."""
 
     revision: int | None = None
-    """Revision of the snapshot, on the host that has it."""
+    """Revision of the snapshot, on the host that has it. 0: the data of its member, which can be read only once that has stopped."""
     above: int = 0
     """The highest revision that etcd is known to have had."""
     size: int = 0
@@ -98,6 +121,7 @@ class RestoreSnapshot(Op):
     """Make a snapshot of this host a new etcd cluster with this host as its only member, then start the control plane."""
 
     revision: int
+    """0: the data of this host's member instead of a snapshot."""
 
     def inputs(self) -> Inputs:
         return Inputs({"revision": self.revision})
