@@ -158,7 +158,7 @@ def test_an_operator_that_restarts_every_few_minutes_keeps_the_schedule():
         for _ in range(27):
             await asyncio.sleep(5 * MINUTE)
             await restart_operator(sim)
-        assert len(sim.machine("m1").snapshots) == 2
+        assert len(sim.machine("m1").snapshots) == 3, "the first one, and one in each of the two hours"
 
     simulate(cluster("m1", etcd={"snapshots": {"interval": "1h"}}), scenario)
 

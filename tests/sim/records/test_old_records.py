@@ -188,7 +188,7 @@ def test_a_manager_that_comes_back_takes_snapshots_and_shuts_nobody_out(settings
             old.submit(old.desired.spec, deleting=True)
             await asyncio.sleep(600)
             assert (returned.last.blocked, sim.last.ready, sim.nodes()) == (True, True, ["m1", "w1", "w2"])
-            assert len(sim.machine("m1").snapshots) == 2
+            assert len(sim.machine("m1").snapshots) == 3, "the first one, and one for each request"
         finally:
             await returned.kill()
 

@@ -25,12 +25,12 @@ def test_an_edit_that_comes_during_a_look_is_not_done_before_it_was_looked_at(mo
         await asyncio.sleep(100)
         edited = []
 
-        async def slow(self, *given):
+        async def slow(self, *given, **options):
             if not edited:
                 plane.submit(MISSING)
                 edited.append(plane.object()["metadata"]["generation"])
                 await asyncio.sleep(1)
-            await plain(self, *given)
+            await plain(self, *given, **options)
 
         monkeypatch.setattr(Observer, look, slow)
         before = len(plane.versions)
