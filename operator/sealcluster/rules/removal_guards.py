@@ -8,7 +8,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
-from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
+from sealcluster.rules.distribute_registry import REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
 from sealcluster.rules.hosts_file import entries_known, hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
@@ -59,12 +59,19 @@ def no_longer_used(view: ClusterView, host: HostView) -> Guard:
                 return Guard(waits.for_step(f"the load balancer on {worker.name} to switch", "load-balancer", worker.name), worker.name)
     if host.done(REGISTRY_JOB):
         registry = view.registry
-        if registry is not None and not (registry_serves(view, registry) and tree_ready(view, registry)):
+        if registry is not None and not (registry_serves(view, registry) and _can_replace(view, registry, host)):
             return Guard(waits.registry(registry.name), registry.name)
         for other in others:
             if entries_known(view, other) and other.done(CLAIM_JOB) and not hosts_file_written(view, other):
                 return Guard(waits.for_step(f"the registry's entry in /etc/hosts on {other.name}", "hosts-file", other.name), other.name)
     return Guard()
+
+
+def _can_replace(view: ClusterView, registry: HostView, leaving: HostView) -> bool:
+    """Return True if this registry has all that the leaving host's has. For a copy of it, that is known even without the images."""
+    was_copy = leaving.entry is not None and not leaving.entry.registry
+    is_original = registry.entry is not None and registry.entry.registry and registry.done(TREE_JOB)
+    return tree_ready(view, registry) or (not view.images and was_copy and is_original)
 
 
 def reason_to_stay(view: ClusterView, host: HostView) -> str:

@@ -29,7 +29,7 @@ def _only_the_latest(state, annotation, value):
     [
         ((requests, "is_served", _only_the_latest), 966, "plan etcd-restore: prepare the restore"),
         ((RecordsGuard, "review", _no_review), 180, "the kubelet on w1 refuses the API server on m1"),
-        ((etcd_restore, "pending_after_restore", lambda _view: ()), 625, "Ready although hosts would join with v1.34.4"),
+        ((etcd_restore, "pending_after_restore", lambda _view: ()), 90, "Ready although hosts would join with v1.34.4"),
     ],
     ids=["only the latest request is remembered", "old records win", "a restore leaves kubeadm's configuration old"],
 )
