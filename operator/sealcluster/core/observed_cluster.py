@@ -208,8 +208,14 @@ class ObservedCluster:
         """Hosts that keep a copy of the registry, by name: the others with the role or, if none has it, the other control-plane hosts."""
         if not self.redundant or self.registry is None:
             return ()
-        hosts = [h for h in self.desired if "registry" in h.roles] or self.control_plane
+        able = [h for h in self.control_plane if not self._registry_port_taken(h)]
+        hosts = [h for h in self.desired if "registry" in h.roles] or able
         return tuple(sorted((h for h in hosts if h.name != self.registry.name), key=lambda h: h.name))
+
+    def _registry_port_taken(self, host: HostView) -> bool:
+        """Tells whether another program listens at the registry's port. Such a host joins without a copy."""
+        facts = host.facts
+        return facts is not None and self.spec.registry.port in facts.listening and "registry" not in facts.journal
 
     def has_registry(self, host: HostView) -> bool:
         """Tells whether the host is to serve the registry or a copy of it."""
