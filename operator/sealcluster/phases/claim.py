@@ -55,8 +55,7 @@ class ClaimHosts(Phase):
 
     @staticmethod
     def _claimed(view: ClusterView, host: HostView) -> bool:
-        owner = host.facts.owner if host.facts else None
-        return owner is not None and owner.cluster_id == view.state.cluster_id and host.entry is not None
+        return _is_ours(view, host) and host.entry is not None
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the inventory entry by compare-and-swap, then the owner file."""
@@ -70,6 +69,9 @@ class ClaimHosts(Phase):
         if view.state.inventory.get(host.name) != entry:
             await context.executor.update_state(lambda state: with_entry(view, state, entry))
         cluster = view.state.cluster_id
+        if _is_ours(view, host) and host.done(CLAIM_JOB, digest(cluster, host.name)):
+            # Old records only lacked its entry. Other phases begin as soon as that exists, so no job may follow it.
+            return
         await context.executor.run(
             host.name,
             Job(
@@ -80,6 +82,12 @@ class ClaimHosts(Phase):
             ),
             reason=Reason.HOST_CHANGE_FAILED,
         )
+
+
+def _is_ours(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's owner file names this cluster."""
+    owner = host.facts.owner if host.facts else None
+    return owner is not None and owner.cluster_id == view.state.cluster_id
 
 
 def _acknowledged_lost(view: ClusterView, host: HostView) -> bool:
