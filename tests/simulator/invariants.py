@@ -9,12 +9,16 @@ from sealcluster.api import SealClusterSpec
 from sealcluster.core.images import version_numbers
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
 from sealcluster.engine.executor import FENCE
+from sealcluster.phases.distribute_rootfs import PREPARE_JOB
 from sealcluster.status.report import Report
 from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in
 from simulator.model.machine import MANIFESTS, Machine
 from simulator.model.model import Model
 from simulator.simulation import Simulation
+
+OPTIONAL_STEPS = frozenset({FENCE, PREPARE_JOB})
+"""Whether these run depends on timing: a host unpacks its update in advance only if it has to wait for its turn."""
 
 TIME_TO_NOTICE = 90.0
 """Seconds within which a fault of the pod network must end Ready."""
@@ -182,7 +186,7 @@ def _machine(machine: Machine) -> dict[str, Any]:
         "drift": sorted(p for p, f in machine.managed_files().items() if f.actual != f.recorded),
         "hosts": etc_hosts.block(machine.hosts_text),
         "images": sorted(machine.images),
-        "done": sorted(e.step for e in machine.journal.values() if e.state == "done" and e.step != FENCE),
+        "done": sorted(e.step for e in machine.journal.values() if e.state == "done" and e.step not in OPTIONAL_STEPS),
         "failed": sorted(e.step for e in machine.journal.values() if e.state != "done"),
         "trees": {root: (sorted(t.links), {r: len(b) for r, b in t.repositories.items()}) for root, t in machine.registry.trees.items()},
     }

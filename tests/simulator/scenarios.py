@@ -24,7 +24,7 @@ from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.rules.etcd_snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
-from simulator.effects import SIDES, CrashAt
+from simulator.effects import SIDES, Crash, CrashAt
 from simulator.fake_store import content_of
 from simulator.forks import Sides, with_forks
 from simulator.model import certificate_texts
@@ -276,7 +276,10 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
 async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     """Replace the operator. The new one may save its fencing number, and must change nothing else."""
     if (last := sim.operators[-1].last) is not None and copying(last.view):
-        await sim.until(lambda report: not copying(report.view), PATIENCE)
+        try:
+            await sim.until(lambda report: not copying(report.view), PATIENCE)
+        except Crash:  # copies of the registry go on after Ready, and so do the effects at which an operator can die
+            await sim.run_until(lambda report: report.ready and not copying(report.view), PATIENCE)
     await sim.operators[-1].kill()
     successor = sim.start()
     await sim.until(ready, PATIENCE)

@@ -145,9 +145,9 @@ def test_of_another_network_only_what_is_proven_counts():
         await sim.settled()
         pods(sim).dns_policy = True
         pods(sim).closed_to_pods.update(FOUR)
-        report = await sim.until(lambda report: "policy" in condition(report).message, 180)
+        remark = "cluster DNS does not answer the probes of w2, w3, which a policy may drop"
+        report = await sim.until(lambda report: condition(report).message.endswith(remark), 180)
         assert report.ready
-        assert condition(report).message.endswith("cluster DNS does not answer the probes of w2, w3, which a policy may drop")
         pods(sim).crashing_agents["w1"] = "no such interface"
         assert (await alarm(sim)).endswith("on w1 keeps crashing (exit code 1): no such interface")
 
