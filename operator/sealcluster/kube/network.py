@@ -14,6 +14,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, NETWORK_POLICIES, PODS, SERVICES
+from sealcluster.ssh.redact import Redactor
 
 log = logging.getLogger(__name__)
 
@@ -127,8 +128,8 @@ async def _last_line(client: KubeClient, namespace: str, pod: str, container: st
 
 
 def last_error(log_text: str) -> str:
-    """Return the last line that reports an error, else the last one. flanneld ends with lines about its shutdown."""
-    lines = [line for line in log_text.splitlines() if line.strip()]
+    """Return the last line that reports an error, else the last one, without keys and tokens. flanneld ends with lines about its shutdown."""
+    lines = [line for line in Redactor()(log_text, cut=True).splitlines() if line.strip()]
     errors = [line for line in lines if _ERROR_LINE.search(line)]
     return _text((errors or lines or ["it printed nothing"])[-1])
 

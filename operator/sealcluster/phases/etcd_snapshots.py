@@ -18,6 +18,7 @@ from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import waits
 from sealcluster.rules.etcd_restore import parse_request, snapshot_of
 from sealcluster.rules.etcd_snapshots import (
     BEFORE_UPDATE_JOB,
@@ -67,7 +68,7 @@ class EtcdSnapshots(Phase):
         running = (name for name in due if self.key(name, TAKE) in view.running_keys)
         turn = next(running, None) or next((name for name in due if self._ready(view, view.hosts[name])), "")
         for name, why in due.items():
-            waiting_for = "" if name == turn else f"the snapshot on {turn}" if turn else "etcd to be healthy, or its next attempt"
+            waiting_for = self._wait(name, turn)
             step = _job(view, view.hosts[name]).step
             actions.append(Action(self.name, TAKE, name, why, waiting_for, job=step, parallel=QUEUE, housekeeping=True))
         unhealthy = [name for name in due if open_request(view, view.hosts[name]) and not healthy(view.hosts[name])]
@@ -82,6 +83,14 @@ class EtcdSnapshots(Phase):
     def closing(self, view: ClusterView) -> tuple[Action, ...]:
         """The hosts must go on by themselves."""
         return tuple(self._safeguards(SET_SAFEGUARDS, host, why="nothing runs between commands") for host in lacking(view))
+
+    def _wait(self, name: str, turn: str) -> str:
+        """Return what the snapshot of this host waits for. `turn` is the host whose snapshot is next; empty if none can take one."""
+        if name == turn:
+            return ""
+        if turn:
+            return waits.for_step(f"the snapshot on {turn}", self.name, turn, TAKE.name)
+        return waits.for_health("etcd to be healthy, or its next attempt", name)
 
     def _safeguards(self, kind: ActionType, host: HostView, *, why: str) -> Action:
         return Action(self.name, kind, host.name, why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)

@@ -31,3 +31,8 @@ def test_the_last_error_of_a_log_goes_before_its_last_line():
     assert last_error(f"{error}\nI1226 23:05:04.952 1 main.go:518] Stopping shutdownHandler...\n") == error
     assert last_error("starting\nno such interface\n\n") == "no such interface"
     assert last_error("") == "it printed nothing"
+
+
+def test_credentials_in_a_log_do_not_reach_the_status():
+    assert last_error("panic: 401 for Authorization: Bearer eyJhbGciOi.canary") == "panic: 401 for Authorization: ***"
+    assert last_error("Y2FuYXJ5\n-----END RSA PRIVATE KEY-----\n") == "***"
