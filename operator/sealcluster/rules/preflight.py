@@ -79,9 +79,12 @@ def excluded(checks: Iterable[Check], hosts: Iterable[str]) -> frozenset[str]:
     return frozenset(hosts) & {c.host for c in failed}
 
 
-def _fresh(view: ClusterView, host: HostView, facts: HostFacts) -> bool:
-    """True until the host is ours. Afterwards our own files, ports and disk usage would fail these checks."""
-    return facts.owner is None or facts.owner.cluster_id != view.state.cluster_id
+def _fresh(facts: HostFacts) -> bool:
+    """Return True if no cluster has claimed the host.
+
+    A cluster's own files, ports and disk usage would fail these checks. Their remedies would destroy a cluster whose records are lost.
+    """
+    return facts.owner is None
 
 
 Observed = list[tuple[HostView, HostFacts]]
@@ -238,12 +241,12 @@ def _resources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[
         host.name, "memory", ok=facts.memory_mib >= memory, value=f"{facts.memory_mib} MiB", limit=f"{memory} MiB",
         message=f"{facts.memory_mib} MiB of memory, {memory} needed", remedy="give the machine more memory",
     )  # fmt: skip
-    if _fresh(view, host, facts):
+    if _fresh(facts):
         yield from check_disks(view, host, facts)
 
 
 def _leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    if _fresh(view, host, facts):
+    if _fresh(facts):
         shown = ", ".join(facts.leftovers[:5])
         yield Check(
             host.name, "leftovers", ok=not facts.leftovers, reason=Reason.LEFTOVERS_FOUND, value=shown,
@@ -266,7 +269,7 @@ def _network(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Ch
         host.name, "address", ok=here, value=host.node_ip,
         message=f"{host.node_ip or host.address} is not an address of the host", remedy="set nodeIP to the address that the other hosts use",
     )  # fmt: skip
-    if not _fresh(view, host, facts):
+    if not _fresh(facts):
         return
     # A host without a default route needs one for exactly the Services.
     for_services = str(view.spec.network.service_subnet) if _lacks_default_route(view, facts) else ""
@@ -311,7 +314,7 @@ def _service_route(view: ClusterView, host: HostView, facts: HostFacts) -> Itera
 def _control_plane_address(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Whether another machine answers there is only observed before the cluster exists. Later, the first host to have the address finds out."""
     address = str(view.spec.endpoint.address or "")
-    if not address or not host.is_control_plane or not _fresh(view, host, facts) or not facts.routes:
+    if not address or not host.is_control_plane or not _fresh(facts) or not facts.routes:
         return  # routes are observed until the host is in the inventory. Its claim may have been interrupted after that
     used = address in facts.addresses or any(found == address for found, _ in facts.answers | facts.refused)
     inside = any(_overlap(route, address) for route in facts.routes)

@@ -63,6 +63,11 @@ def test_an_unfit_host_blocks_only_itself(worker, reason):
     assert failed.remedy
 
 
+def test_nobody_is_told_to_clean_a_host_of_another_cluster():
+    running = {"leftovers": ("/etc/kubernetes/admin.conf",), "listening": frozenset({10250}), "routes": ("100.64.0.0/24",)}
+    assert reasons(preflight(cluster(owner=Owner("other", "x"), **running))) == {"HostOfAnotherCluster"}
+
+
 @pytest.mark.parametrize(("same", "reason"), [({"hostname": "m1"}, "DuplicateHostname"), ({"machine_id": "id-m1"}, "DuplicateMachineID")])
 def test_a_duplicate_identity_blocks_all_hosts(same, reason):
     checks = preflight(cluster(**same))
