@@ -25,6 +25,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.rules import waits
+from sealcluster.rules.etcd_health import NOSPACE, alarms
 from sealcluster.rules.etcd_restore import ETCD_RESTORE, members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, ours
@@ -110,6 +111,8 @@ def _turn(view: ClusterView, ahead: list[str]) -> str:
     """Return what a host waits for that still works at its former address."""
     if view.state.restore.running:
         return waits.for_step("the restore of etcd to end", ETCD_RESTORE)
+    if alarms(view, NOSPACE):  # no member counts as healthy then, so the gate would not protect the quorum
+        return waits.for_health("etcd to accept writes again")
     if ahead:
         return waits.for_step(f"{ahead[0]} to move", MoveHosts.name, ahead[0])
     return "" if view.cluster.reachable else REACHABLE_API_SERVER

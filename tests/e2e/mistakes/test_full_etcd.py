@@ -18,8 +18,8 @@ SMALL_ETCD = {"etcd": {"local": {"extraArgs": [{"name": "quota-backend-bytes", "
 
 def fill(cluster):
     """Creates ConfigMaps until etcd refuses one."""
-    for number in range(100):
-        ballast = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"ballast-{number}", "labels": {"ballast": "yes"}}}
+    for _ in range(100):
+        ballast = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"generateName": "ballast-", "labels": {"ballast": "yes"}}}
         if not cluster.kubectl("create", "-f", "-", stdin=json.dumps({**ballast, "data": {"text": "x" * 900_000}}), check=False):
             return
     raise AssertionError("etcd accepted more than its quota")
@@ -36,7 +36,14 @@ def test_a_full_etcd_is_named_and_repaired_once_there_is_room(managed):
 
     fill(cluster)
     assert "NOSPACE" in here.stalled("EtcdFull", seconds=90)["message"]
-    here.told("Stalled", lambda: "quota of 32 MiB; Delete objects" in here.condition("Stalled")["message"], 120)
+
+    def is_beyond_repair():
+        """A defragmentation makes room until the objects themselves fill the quota."""
+        if here.is_ready():
+            fill(cluster)
+        return "quota of 32 MiB; Delete objects" in here.condition("Stalled")["message"]
+
+    here.told("Stalled", is_beyond_repair, 420)
 
     cluster.kubectl("delete", "configmaps", "--selector=ballast=yes", "--wait=false", timeout=120)
     here.ready(seconds=300)
