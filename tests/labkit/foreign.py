@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import bcrypt
 import yaml
 
+from labkit import unusual_cluster
 from labkit.by_hand import KUBECTL, ROOTFS, ByHand
 from labkit.cluster import Cluster
 from labkit.product import LAB_KUBEADM, wait_for
@@ -83,8 +84,11 @@ def by_sealos(site, control_plane, workers, version):
     return cluster
 
 
-def by_kubeadm(site, control_plane, workers, version, endpoint=""):
-    """Returns the cluster. Its hosts have held packages, a timer, and a mirror for container images on the first one."""
+def by_kubeadm(site, control_plane, workers, version, endpoint="", *, unusual=False):
+    """Returns the cluster. Its hosts have held packages, a timer, and a mirror for container images on the first one.
+
+    `unusual`: also with all that `unusual_cluster` sets up.
+    """
     machines = [site.lab.machines[name] for name in (*control_plane, *workers)]
     image, first, content = build("rough", version), machines[0], site.folder / "rough"
     unpack(image, content)
@@ -105,9 +109,12 @@ def by_kubeadm(site, control_plane, workers, version, endpoint=""):
         machine.exec("systemctl enable --now containerd && systemctl enable kubelet k8s-certs-renew.timer")
         if endpoint:
             machine.exec(f"echo '{first.address} {endpoint}' >>/etc/hosts")
+        if unusual:
+            unusual_cluster.prepare(machine, machines[: len(control_plane)])
 
     _on_all(machines, prepare)
-    return _kubeadm(site, machines, len(control_plane), version, endpoint, "IfNotPresent")
+    endpoint = unusual_cluster.FLOATING if unusual else endpoint
+    return _kubeadm(site, machines, len(control_plane), version, endpoint, "IfNotPresent", unusual=unusual)
 
 
 def use_mirror(machine, first, registries=("registry.k8s.io", "mirror.example:5000")):
@@ -150,14 +157,16 @@ def _packages(folder, content, pause):
     return sorted(folder.glob("*.deb"))
 
 
-def _kubeadm(site, machines, control_plane, version, endpoint, policy):
+def _kubeadm(site, machines, control_plane, version, endpoint, policy, *, unusual=False):
+    advertised = unusual_cluster.private_address if unusual else lambda machine: machine.address
     first, api = machines[0], {"apiVersion": "kubeadm.k8s.io/v1beta3"}
     for machine in machines:  # a pull that misses the mirror or the image service stays on the machine
         machine.exec("echo '127.0.0.1 registry.k8s.io' >>/etc/hosts")
     registration = {"imagePullPolicy": policy, **({"taints": []} if len(machines) == 1 else {})}
     settings = {"kubernetesVersion": version, "networking": {"podSubnet": "100.64.0.0/10", "serviceSubnet": "10.96.0.0/22"}}
+    settings |= {"apiServer": unusual_cluster.API_SERVER} if unusual else {}
     documents = [
-        {**api, "kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": first.address}, "nodeRegistration": registration},
+        {**api, "kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": advertised(first)}, "nodeRegistration": registration},
         {**api, "kind": "ClusterConfiguration", **settings, **({"controlPlaneEndpoint": f"{endpoint}:6443"} if endpoint else {})},
         {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", **LAB_KUBEADM["kubelet"]},
         {"apiVersion": "kubeproxy.config.k8s.io/v1alpha1", "kind": "KubeProxyConfiguration", **LAB_KUBEADM["kubeProxy"]},
@@ -171,7 +180,7 @@ def _kubeadm(site, machines, control_plane, version, endpoint, policy):
     def join(machine):
         document = {**api, "kind": "JoinConfiguration", "discovery": {"bootstrapToken": discovery}, "nodeRegistration": registration}
         if machine in machines[:control_plane]:
-            document["controlPlane"] = {"localAPIEndpoint": {"advertiseAddress": machine.address}}
+            document["controlPlane"] = {"localAPIEndpoint": {"advertiseAddress": advertised(machine)}}
             keys = first.exec("cd /etc/kubernetes && tar -c pki/ca.* pki/sa.* pki/front-proxy-ca.* pki/etcd/ca.*").stdout
             machine.exec("mkdir -p /etc/kubernetes && tar -x -C /etc/kubernetes", input=keys)
         _write(machine.rootfs, "/root/kubeadm.yaml", yaml.safe_dump(document))
@@ -185,6 +194,7 @@ def _kubeadm(site, machines, control_plane, version, endpoint, policy):
     for machine in machines[:control_plane]:
         wait_for("the edited API server", lambda machine=machine: has_flag(machine) and _ready(machine), 300, 2)
     admin = first.exec(f"sed 's#server: .*#server: https://{first.address}:6443#' /etc/kubernetes/admin.conf").stdout.decode()
+    admin = admin.replace("    server: ", "    tls-server-name: kubernetes\n    server: ")
     cluster = Cluster(_write(site.folder, "foreign.kubeconfig", admin))
     cluster.kubectl("apply", "-f", "-", stdin=(first.rootfs / "root/hello/manifests/hello.yaml").read_text())
     wait_for("all pods", lambda: all_pods_ready(cluster), 300, 2)

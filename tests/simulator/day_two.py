@@ -28,6 +28,7 @@ from sealcluster.api import (
     SealClusterSpec,
 )
 from sealcluster.api.conditions import Reason
+from sealcluster.core.key_files import ENCRYPTION_FILE
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
@@ -69,6 +70,7 @@ FIRST_WITH_POD_NETWORK = 20000
 """From this seed on, clusters have the built-in pod network, for which Ready waits, and it breaks."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
+_FOREIGN_KEYS = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}}}
 _ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION}|{APPROVE_ANNOTATION})=([^\s;]+)")
 _ASKED_AFTER_LOSS = re.compile(rf"({ACKNOWLEDGE_LOST_ANNOTATION}|{RESTORE_ANNOTATION})=([^\s;]+)")
 _ASKED_VERSION = re.compile(r"set spec.images to an image of (v[\d.]*\d)")
@@ -119,7 +121,6 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             outcome.seconds = sim.model.now() - clock.EPOCH
         except AssertionError as error:
             outcome.problems.append(str(error))
-        counts.update(f"waits without data in {phase}" for phase in administrator.waits_without_data)
         finish(sim, outcome)
         await sim.end()
 
@@ -145,7 +146,6 @@ class Administrator:
         """Machines that never return."""
         self._removed: dict[str, dict[str, Any]] = {}
         """Entries that were taken out of spec.hosts."""
-        self.waits_without_data = self._checks.waits_without_data
         sim.on_report = self._checks.report
 
     async def create(self) -> None:
@@ -216,6 +216,9 @@ class Administrator:
             self._apply(asked)
         elif "put it into spec.hosts with that address" in problem.remedy and problem.host in self._removed:
             self._put_back(problem.host)
+        elif problem.remedy.startswith(f"copy {ENCRYPTION_FILE}"):
+            keys = max(machine.files.text(ENCRYPTION_FILE) for machine in self._control_plane())
+            self._sim.model.machine(problem.host).files.force(ENCRYPTION_FILE, keys.encode())
         elif version := _ASKED_VERSION.match(problem.remedy):
             self._set_version(version[1])
         elif problem.reason == Reason.ADOPTION_REFUSED and problem.remedy == "remove the annotation":
@@ -276,7 +279,7 @@ class Administrator:
     # --- operations ---------------------------------------------------------------------------------------------------
     async def upgrade(self) -> None:
         """Change to the next minor version, and change a setting."""
-        self._spec["kubeadm"] = {"kubelet": {"maxPods": 100 + int(self._new_value())}}
+        self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubelet": {"maxPods": 100 + int(self._new_value())}}
         self._set_version(NEW_VERSION)
 
     async def roll_back(self) -> None:
@@ -289,7 +292,7 @@ class Administrator:
     async def change_setting(self) -> None:
         """Change a setting of the kubelets. Validation refuses that without images."""
         if self._spec.get("images"):
-            self._spec["kubeadm"] = {"kubelet": {"maxPods": 100 + int(self._new_value())}}
+            self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubelet": {"maxPods": 100 + int(self._new_value())}}
             self._apply()
 
     async def require_approval(self) -> None:
@@ -336,6 +339,7 @@ class Administrator:
         foreign.disown(sim.model, sim.state_id(), {"podSubnet": str(network.pod_subnet), "serviceSubnet": str(network.service_subnet)})
         sim.management = FakeManagement(sim.name)
         self._spec |= {"adopt": True, "images": [], "certificates": {**SETTINGS["certificates"], "extraSANs": FOREIGN_NAMES}}
+        self._spec["kubeadm"] = {**self._spec["kubeadm"], **_FOREIGN_KEYS}
         self._records.clear()
         self._apply()
         await self.create()

@@ -34,13 +34,12 @@ class Checks:
         self._authorities: set[str] = set()
         self.rotations = 0
         """How often a person has asked for new certificate authorities."""
-        self.waits_without_data: set[str] = set()
-        """Phases with a wait that is only a text. No cycle through it can be found."""
 
     def report(self, report: Report) -> None:
         """Check a report of the operator, and the model at that moment."""
         invariants.check(self._sim, report)
-        self.waits_without_data.update(a.phase for plan in report.plans.values() for a in plan.actions if a.waiting_for and not a.awaited)
+        texts = (a for plan in report.plans.values() for a in plan.actions if a.waiting_for and not a.awaited)
+        self._record(f"{action.phase} waits for {action.waiting_for} without data, so no cycle through it can be found" for action in texts)
         if report.ready:
             self._record(self._false_ready(report))
         self.model()

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from simulator import day_two, random_scenario, scenarios, specs
+from simulator import adopted_clusters, day_two, random_scenario, scenarios, specs
 from simulator.model.images import FAR, NEWER
 from simulator.scenarios import Scenario, sweep
 
@@ -30,6 +30,9 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--trace", action="store_true", help="print the trace of every failed scenario, and of a single one")
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
     parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
+    parser.add_argument(
+        "--adopted", action="store_true", help="clusters of other tools, with random differences, are adopted and converted"
+    )
     parser.add_argument(
         "--crash",
         choices=("create", "scale", "upgrade", "upgrade-far", "take-back", "delete", "restore", "authorities"),
@@ -107,6 +110,7 @@ def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, 
     seeds = range(options.seed, options.seed + options.runs)
     run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]]
     run = day_two.run if options.day_two else partial(random_scenario.run, upgrade=options.upgrade)
+    run = adopted_clusters.run if options.adopted else run
     if options.jobs == 1:
         yield from map(run, seeds)
         return

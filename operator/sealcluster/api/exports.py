@@ -2,6 +2,7 @@
 
 from sealcluster.api.base import ApiModel
 from sealcluster.api.cluster import (
+    ACCEPT_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
     API_VERSION,
     APPROVE_ANNOTATION,
@@ -68,6 +69,7 @@ from sealcluster.api.validation.immutable_fields import made_from, settings, val
 from sealcluster.api.validation.spec import validate
 
 __all__ = [
+    "ACCEPT_ANNOTATION",
     "ACKNOWLEDGE_LOST_ANNOTATION",
     "API_VERSION",
     "APPROVE_ANNOTATION",

@@ -6,12 +6,20 @@ import asyncio
 from collections.abc import Callable
 
 from sealcluster.cli.context import Context
+from sealcluster.cli.hosts.run_command import MAX_PARALLEL
+from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.reconcile import with_generation
 from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
+from sealcluster.core.host_view import HostView
+from sealcluster.core.look import Look
+from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
+from sealcluster.rules.conversion import hosts_to_compare, still_foreign, target
+from sealcluster.rules.differences import Difference
+from sealcluster.rules.foreign_cluster import ForeignCluster
 
 
 def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False) -> Report:
@@ -29,6 +37,32 @@ def observe(context: Context, request: Request, *, images: bool = True, backups:
     hosts = len(cluster.spec.hosts)
     with context.spinner(f"checking {hosts} host{'s' if hosts != 1 else ''}{' and the cluster images' if images else ''}"):
         return context.environment.run(work())
+
+
+def compare(context: Context, request: Request, view: ClusterView) -> list[Difference]:
+    """Looks at the hosts that are still to be converted, and returns what would change on them."""
+    hosts = hosts_to_compare(view)
+    if not hosts:
+        return []
+    records = Records(context.common.root, request.cluster.name)
+    request = with_credentials(records, request)
+    management = ReadOnlyManagement(records.management, request.referenced)
+
+    async def work() -> dict[str, Look]:
+        resolve, slots = await target_resolver(request.cluster, management), asyncio.Semaphore(MAX_PARALLEL)
+        async with context.environment.connect(context.common.root, records.settings()) as connections:
+            ports = connections.ports(management)
+
+            async def look_at(host: HostView) -> tuple[str, Look]:
+                assert host.spec is not None
+                async with slots:
+                    return host.name, still_foreign(view, host, await ports.hosts.host(await resolve(host.spec)).look())
+
+            return dict(await asyncio.gather(*map(look_at, hosts)))
+
+    with context.spinner("comparing the hosts with the image"):
+        looks = context.environment.run(work())
+    return ForeignCluster(looks[hosts[0].name], looks, view.now).differences(target(view))
 
 
 def poll(context: Context, records: Records, draw: Callable[[Report], None], interval: float) -> None:

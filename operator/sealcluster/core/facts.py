@@ -271,6 +271,8 @@ class HostFacts:
     """The outcomes of `FactsQuery.network`. Decisions use the verdict on all probes instead."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
+    api_addresses: tuple[str, ...] = ()
+    """The addresses at which the kubeconfigs of kubelet and administrator look for the API. Only on adopted hosts."""
     kubelet_certificate: str = ""
     """PEM of the kubelet's client certificate; empty: it has none."""
     previous_versions: frozenset[str] = frozenset()
@@ -278,6 +280,8 @@ class HostFacts:
     certificates: Mapping[str, str] = field(default_factory=dict)
     """PEM of leaf certificates by name (``apiserver``, ``etcd/server``, ``admin.conf``, …). Only on control-plane hosts."""
     etcd: EtcdFacts | None = None
+    peer_address: str = ""
+    """The address in the peer URL of etcd's static pod, also while a restore has set that aside."""
     snapshots: tuple[Snapshot, ...] = ()
     """Snapshots of etcd on this host's disk, the newest first."""
 

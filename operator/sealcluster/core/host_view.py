@@ -123,6 +123,12 @@ class HostView:
         return recorded or self._given_ip or (self.facts.ssh_address if self.facts is not None else "")
 
     @property
+    def peer_ip(self) -> str:
+        """Address of the host's etcd member for the other members. On an adopted host, it may be in another network than `node_ip`."""
+        own = self.facts.peer_address if self.facts is not None and self.facts.peer_address in self.facts.addresses else ""
+        return own or self.node_ip
+
+    @property
     def wanted_ip(self) -> str:
         """Address inside the cluster by the spec. A host that is given by name keeps its own."""
         return self._given_ip or self.node_ip

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -10,6 +12,30 @@ from sealcluster.core.paths import API_SERVER_MANIFEST
 
 COMPONENTS = {"kube-apiserver": "apiServer", "kube-controller-manager": "controllerManager", "kube-scheduler": "scheduler"}
 """Static pods beside etcd, and their sections in kubeadm's configuration."""
+HIDDEN = "***"
+"""Stands for a value that may be secret."""
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One setting that the conversion would change. An empty value means that it is not set."""
+
+    name: str
+    """``AREA/SETTING``, such as ``kubelet/--root-dir``. People accept a change by this name."""
+    now: str = ""
+    then: str = ""
+    asked: bool = False
+    """True if the spec asks for it, or if it only adds a default of SealCluster."""
+    obstacle: str = ""
+    """What is wrong, for a change that has no two values."""
+
+
+def shown(value: object) -> str:
+    """Return the value of a `Change` as one short line, without the logins in URLs."""
+    if isinstance(value, tuple):  # the values of a flag
+        value = " ".join(value)
+    text = "" if value is None else value if isinstance(value, str) and value.isprintable() else json.dumps(value, default=str)
+    return re.sub(r"(?<=://)[^/\s]+(?=@)", HIDDEN, text)[:200]
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,12 +53,10 @@ class ForeignNode:
 
 @dataclass(frozen=True, slots=True)
 class Runtime:
-    """What a host's containerd is set to."""
+    """Where a host's containerd has its data."""
 
     root: str = "/var/lib/containerd"
     snapshotter: str = "overlayfs"
-    settings: tuple[str, ...] = ()
-    """Names of those that only its main file has, and that a built-in image lacks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +71,14 @@ class Look:
     obstacles: tuple[str, ...] = ()
     """Paths that a built-in image cannot live with."""
     runtime: Runtime = field(default_factory=Runtime)
+    changes: tuple[Change, ...] = ()
+    """What a built-in image would change in the units, in containerd's settings and among the packages."""
+    carried_flags: tuple[str, ...] = ()
+    """Flags that the kubelet would lose with its former unit, and that the conversion carries over."""
+    kubelet_config: str = field(default="", repr=False)
+    """The kubelet's configuration file."""
+    chains: tuple[str, ...] = ()
+    """Files of the PKI that hold more than one certificate."""
     registry: str = ""
     """``domain:port`` of sealos' registry, if the host pulls from one."""
     serves_registry: bool = False

@@ -13,6 +13,7 @@ from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.rules.encryption import foreign_key_file
 from sealcluster.rules.load_balancer import balancer_targets
 from sealcluster.rules.preflight import checked_ports, join_ports, member_ports
 
@@ -28,7 +29,8 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
     balancers = balancer_targets(known.desired.spec) if touched and not host.is_control_plane else ()
     etcd, certificates = touched and host.was_control_plane, touched and host.is_control_plane
     ports = () if touched else checked_ports(known.desired.spec)
-    files = (ENCRYPTION_PATH,) if etcd and known.state.hardened else ()
+    keys = ENCRYPTION_PATH if known.state.hardened else foreign_key_file(known.desired.spec, known.state)
+    files = (keys,) if etcd and keys else ()
     authorities = SIGNING_FILES if etcd else ()
     probe = (*_join_targets(known, host), *_joining_targets(known, host), *_address_targets(known, host))
     return FactsQuery(

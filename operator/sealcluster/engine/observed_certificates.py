@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from dataclasses import replace
 
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.observations import Observation
@@ -42,7 +43,10 @@ def check_host_certificates(known: Knowledge, name: str, observation: Observatio
     try:
         identity, policy = node_identity(view, host), certificate_policy(view)
         if view.adopted:  # whatever its certificates are is right, unless the spec asks for another name
-            asked = replace(identity, sans=tuple(map(str, view.spec.certificates.extra_sans))), replace(policy, endpoint=view.server_name)
+            present = known.ports.certs.names(found.get("apiserver", ""))
+            address = identity.address if identity.address in present else next(filter(is_ipv4, present), identity.address)
+            extra = tuple(map(str, view.spec.certificates.extra_sans))
+            asked = replace(identity, address=address, sans=extra), replace(policy, endpoint=view.server_name)
             missing = known.ports.certs.missing(known.pki, *asked, found, now)
             observation.missing_certificates = tuple(name for name in missing if name == "apiserver")
         else:

@@ -6,6 +6,7 @@ import base64
 import binascii
 import re
 
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
 from sealcluster.core.needs import USUAL, USUAL_COMMANDS
@@ -134,10 +135,12 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         balancer_crash=_crash(lines("balancer-container")),
         network_probe=parse_probe(query.network, lines("network")),
         kubelet_server=word("kubelet-server"),
+        api_addresses=tuple(sorted(filter(is_ipv4, set(texts.get("api-addresses", "").split()[:100])))),
         kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),
         certificates=_certificates(raw),
         etcd=parse_etcd(texts.get("etcd-status", ""), texts.get("etcd-members", ""), texts.get("etcd-flags", "")) if query.etcd else None,
+        peer_address=word("etcd-peer"),
         snapshots=host_records.snapshots(lines("snapshots")),
     )
 

@@ -15,6 +15,7 @@ from dataclasses import replace
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, Network, made_from
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.validation.immutable_fields import CONVERTED
+from sealcluster.core.authorities import replaced
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError, TransientError
@@ -28,10 +29,11 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.conversion import prepare
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
 from sealcluster.rules import waits
-from sealcluster.rules.conversion import PREPARE_JOB, needs_preparation, obstacles, prepare_job, reason_not_to_prepare
+from sealcluster.rules.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare
 from sealcluster.rules.disruption import max_unavailable
 from sealcluster.rules.etcd_snapshots import SCHEDULED_JOB
 from sealcluster.rules.foreign_cluster import ForeignCluster, refusal
@@ -107,6 +109,10 @@ class Adopt(Phase):
             if requested(view, annotation):
                 text = f"{annotation}: SealCluster does not replace the keys of an adopted cluster"
                 yield Problem(Reason.ADOPTION_REFUSED, text, phase=self.name, remedy="remove the annotation")
+        if view.pki is not None and replaced(view.pki):  # earlier releases have adopted such clusters
+            text = "the cluster's ca.crt has a chain, so SealCluster renews no certificates"
+            remedy = "renew them with kubeadm, or undo the adoption and follow what `sealcluster adopt` says"
+            yield Problem(Reason.ADOPTION_REFUSED, text, phase=self.name, remedy=remedy, terminal=False, housekeeping=True)
         if view.pki is None:
             text, remedy = "the Secrets with the cluster's certificate authorities are missing", "restore them from a backup"
             yield Problem(Reason.PKI_MISSING, text, phase=self.name, remedy=remedy, cluster=True)
@@ -121,7 +127,7 @@ class Adopt(Phase):
         elif action.type is CONVERT:
             await _convert(context, view)
         elif action.type is PREPARE:
-            await context.executor.run(action.host, prepare_job(view, view.hosts[action.host]), reason=Reason.HOST_CHANGE_FAILED)
+            await prepare(context, view, view.hosts[action.host])
         elif action.type is FINISH:
             await context.executor.update_state(lambda state: _converted(state, action.host))
         elif action.type is ADD:
@@ -200,7 +206,15 @@ def _reason_not_to_convert(view: ClusterView) -> str:
 
 
 async def _convert(context: Context, view: ClusterView) -> None:
-    """Hosts are as they were until the record is written. kubeadm upgrades by the stored configuration, so that gets the edits first."""
+    """Begin the conversion. Hosts are as they were until its record is written."""
+    has_begun = any(host.done(PREPARE_JOB) for host in view.desired)  # the records are older than the conversion
+    if not has_begun:
+        await _store_edits(context, view)
+    await context.executor.update_state(lambda state: replace(state, converted=True, made_from={**state.made_from, **CONVERTED}))
+
+
+async def _store_edits(context: Context, view: ClusterView) -> None:
+    """Compare all hosts, then put the edits of the static pods into the stored configuration, by which kubeadm upgrades."""
     assert view.leader is not None
     others = [h for h in view.desired if h.entry is not None and h is not view.leader]
     cluster = await _look(context, view, (view.leader, *others))
@@ -209,7 +223,6 @@ async def _convert(context: Context, view: ClusterView) -> None:
     endpoint = f"{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
     stored = dump([{**with_edits(list(cluster.control_plane.values())), "controlPlaneEndpoint": endpoint}])
     await context.executor.workload.change_kubeadm_configuration(lambda _: stored)
-    await context.executor.update_state(lambda state: replace(state, converted=True, made_from={**state.made_from, **CONVERTED}))
 
 
 async def _look(context: Context, view: ClusterView, hosts: Sequence[HostView]) -> ForeignCluster:

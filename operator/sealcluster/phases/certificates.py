@@ -36,7 +36,7 @@ from sealcluster.rules.certificates import (
 )
 from sealcluster.rules.disruption import backing_off, is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
-from sealcluster.rules.kubeadm_inputs import certificate_policy, node_identity
+from sealcluster.rules.kubeadm_inputs import certificate_policy, with_present_names
 
 ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
 RENEW = ActionType("renew", "renew certificates", Stops.NOTHING)
@@ -179,7 +179,8 @@ class Certificates(Phase):
         if action.type is RENEW:
             names = outdated(view, host)
             requests = {name: request for name, request in requests.items() if name in names or "all" in names}
-        signed = await context.certs.sign(pki, node_identity(view, host), certificate_policy(view), requests, context.clock.now())
+        node = with_present_names(view, host, context.certs.names)
+        signed = await context.certs.sign(pki, node, certificate_policy(view), requests, context.clock.now())
         identity = digest(*(part for item in sorted(signed.items()) for part in item))
         step = CONTROLLERS_JOB if action.type is RENEW and CONTROLLER_CERTIFICATES & signed.keys() else INSTALL_JOB
         await context.executor.run(

@@ -323,7 +323,7 @@ def _runs_old_etcd(view: ClusterView, host: HostView) -> bool:
 
 def _join_step(view: ClusterView, host: HostView) -> ActionType | None:
     """What this host needs next to be a member of the restored etcd; None: nothing."""
-    member = etcd_state(view).member(host.name, host.node_ip)
+    member = etcd_state(view).member(host.name, host.peer_ip)
     if member is None:
         return ADD
     if not has_done(view, host, START_JOB):
@@ -356,8 +356,8 @@ def _operation(view: ClusterView, action: Action) -> Op:
 
 async def _change_members(context: Context, view: ClusterView, action: Action) -> None:
     host = view.hosts[action.subject]
-    member = etcd_state(view).member(host.name, host.node_ip)
-    op = EtcdMember("promote", member.id) if member is not None else EtcdMember("add", f"https://{host.node_ip}:2380")
+    member = etcd_state(view).member(host.name, host.peer_ip)
+    op = EtcdMember("promote", member.id) if member is not None else EtcdMember("add", f"https://{host.peer_ip}:2380")
     key = digest(op.action, op.member_id, restore_digest(view, view.state.restore.request))
     async with etcd_lock(context, action.host):
         await context.executor.run(action.host, Job(ETCD_JOB, key, op, 180), reason=Reason.RESTORE_FAILED)

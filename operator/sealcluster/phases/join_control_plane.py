@@ -17,6 +17,7 @@ from sealcluster.phases.steps.join import RESET, join, reset
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
+from sealcluster.rules.encryption import lacks_foreign_keys
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import ETCD_JOB, PATIENCE, REMOVE_MEMBER, dead_members, give_up, member_of
 from sealcluster.rules.join import must_reset, waiting_for_cluster
@@ -81,7 +82,10 @@ class JoinControlPlane(Phase):
         return begun and host.facts is not None and host.name in view.drained and member_of(view, host) is not None
 
     def _refused(self, view: ClusterView, host: HostView) -> tuple[Problem, ...]:
-        """The problem of a host that cannot join because another one is down. A person must decide whether that one comes back."""
+        """The problem of a host that cannot join without a person: it lacks an adopted cluster's keys, or another host is down."""
+        if path := lacks_foreign_keys(view, host):
+            text = f"{host.name} cannot join the control plane: it lacks the keys that encrypt the cluster's Secrets"
+            return (Problem(Reason.PREFLIGHT_FAILED, text, host.name, self.name, f"copy {path} from a control-plane host"),)
         etcd = etcd_state(view)
         refusal = reason_not_to_add(etcd)
         for other in view.control_plane:
@@ -125,17 +129,24 @@ class JoinControlPlane(Phase):
             return JOIN, waits.for_time("another etcd change")
         if change := waiting_for_cluster(view, host):
             return JOIN, change
+        return JOIN, self._missing_for_join(view, host)
+
+    @staticmethod
+    def _missing_for_join(view: ClusterView, host: HostView) -> str:
+        """What the host or the cluster still lacks for the join; empty if nothing."""
         if not bootstrapped(view, host):
-            return JOIN, waits.ITS_BOOTSTRAP
+            return waits.ITS_BOOTSTRAP
         if not certificates_ready(view, host):
-            return JOIN, waits.ITS_CERTIFICATES
+            return waits.ITS_CERTIFICATES
         if not pulled_or_failed(view, host):
-            return JOIN, waits.ITS_CONTAINER_IMAGES
+            return waits.ITS_CONTAINER_IMAGES
         if view.leader is None:
-            return JOIN, REACHABLE_API_SERVER
+            return REACHABLE_API_SERVER
+        if lacks_foreign_keys(view, host):
+            return waits.for_person("the keys that encrypt Secrets", host.name)
         if closed_ports(view, host):
-            return JOIN, CLOSED_PORTS
-        return JOIN, reason_not_to_add(etcd_state(view))
+            return CLOSED_PORTS
+        return reason_not_to_add(etcd_state(view))
 
     @staticmethod
     def _clean_up(view: ClusterView, host: HostView) -> tuple[ActionType, str]:

@@ -28,11 +28,13 @@ from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
+from sealcluster.phases.steps.conversion import prepare
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
+from sealcluster.rules.conversion import needs_preparation
 from sealcluster.rules.disruption import cordoned, third_member
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
@@ -174,7 +176,8 @@ class Rollout(Phase):
             and not upgrade_interrupted(host)
             and not running_job(host, ETCD_PATCH_JOB)
         ):
-            for name in edited_manifests(view, host):
+            # The preparation of a foreign host compares its static pods, and renews their copies.
+            for name in () if needs_preparation(view, host) else edited_manifests(view, host):
                 text = f"{host.name}: kubeadm would overwrite the static pod {name}, which was edited"
                 remedy = f"set what you need in spec.kubeadm.cluster, then run on {host.name}: cp -p {COPIES}/{name} {MANIFESTS}/"
                 yield Problem(Reason.DRIFT_FOUND, text, host.name, self.name, remedy)
@@ -262,6 +265,8 @@ class Rollout(Phase):
             await executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
+        if host.foreign and action.disruptive and not update_begun(view, host):
+            await prepare(context, view, host)
         if action.disruptive:
             await _record_working_network(context, view)
         if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):

@@ -8,7 +8,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import waits
-from sealcluster.rules.conversion import reset_refused
+from sealcluster.rules.conversion import reset_refused, undo_refused
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
 from sealcluster.rules.names import running_job
 
@@ -29,6 +29,8 @@ class Teardown(Phase):
         """Each host by itself: a problem holds up only its own host."""
         if view.spec.adopt and not view.adopted:
             return PhasePlan(problems=(reset_refused(self.name),), total=len(view.hosts))
+        if view.adopted and view.state.restore.running:
+            return PhasePlan(problems=(undo_refused(self.name),), total=len(view.hosts))
         actions: list[Action] = []
         problems: list[Problem] = []
         hosts = [h for h in view.hosts.values() if h.entry is not None]
@@ -58,7 +60,8 @@ class Teardown(Phase):
         foreign = host.facts is not None and host.facts.owner is not None
         job = "" if foreign else running_job(host)
         why = "it belongs to another cluster now" if foreign else "it no longer belongs to this cluster"
-        return Action(self.name, RELEASE, host.name, why, f"its job {job} to end" if job else "", watch=(host.name,))
+        waiting_for = waits.for_time(f"its job {job} to end", host.name) if job else ""
+        return Action(self.name, RELEASE, host.name, why, waiting_for, watch=(host.name,))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Clean or release."""

@@ -11,6 +11,7 @@ from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.scalars import is_certificate_name
 from sealcluster.core.authorities import in_use, replaced
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
@@ -108,6 +109,14 @@ class Certificates:
     def expiry(self, pem: str) -> float:
         """notAfter in seconds since the epoch."""
         return read_certificate(pem, "to check its expiry").not_after.timestamp()
+
+    def names(self, pem: str) -> tuple[str, ...]:
+        """The DNS names and addresses in a certificate that can be issued again. A text that is no certificate has none."""
+        try:
+            found = read_certificate(pem, "to keep its names")
+        except TerminalError:  # it counts as missing
+            return ()
+        return tuple(filter(is_certificate_name, (*map(str.lower, found.dns_names), *found.addresses)))
 
     def verify(self, pki: PKI) -> None:
         """Raises TerminalError if these authorities and keys cannot be used."""

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.core import yaml_reader
+from sealcluster.core.flags import Flags, parse_flags
 from sealcluster.core.look import COMPONENTS, Look
 from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
@@ -14,8 +17,11 @@ from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments
 
 Document = dict[str, Any]
 
-_OF_THE_HOST = ("advertise-address", "initial-cluster", "initial-cluster-state")
-"""Flags that differ from host to host, and from one way of joining to another."""
+OF_THE_JOIN = ("initial-cluster", "initial-cluster-state")
+"""Flags of etcd that depend on how a host has joined. etcd reads them only at its first start."""
+_OF_THE_HOST = ("advertise-address", *OF_THE_JOIN)
+FORMER_REPOSITORY = "k8s.gcr.io"
+"""kubeadm has stored it up to v1.24. It has no newer images."""
 _AUTHORITY_VOLUMES = (
     "etc-ca-certificates",
     "etc-pki",
@@ -28,106 +34,124 @@ _LARGEST = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class HandEdit:
-    """How a static pod differs from what kubeadm would write."""
+class StaticPod:
+    """What matters of a static pod's manifest."""
 
-    flags: Mapping[str, str]
-    """Added and changed ones."""
-    volumes: tuple[Document, ...]
-    """Added directories and files of the host, as kubeadm's extraVolumes."""
-    others: tuple[str, ...]
-    """Everything else, for people."""
+    flags: Flags
+    volumes: Mapping[str, Document]
+    """By mount point, in the form of kubeadm's extraVolumes."""
+    fields: Mapping[str, Any]
+    """Everything else of the pod and its first container. The image has no tag, because versions are compared elsewhere."""
+
+    @classmethod
+    def read(cls, manifests: Mapping[str, str], name: str) -> StaticPod:
+        """Return the pod of this name; an empty one if there is none. Raises FieldError."""
+        pod = section(mapping(manifests.get(name, ""), f"{name}.yaml"), "spec")
+        container, *sidecars = _entries(pod, "containers") or [{}]
+        words = [str(word) for key in ("command", "args") if isinstance(container.get(key), list) for word in container[key]]
+        sources = {volume.get("name"): section(volume, "hostPath") for volume in _entries(pod, "volumes")}
+        volumes = {}
+        # kubeadm mounts the directories of trusted authorities that the host has at that moment.
+        for mount in (mount for mount in _entries(container, "volumeMounts") if mount.get("name") not in _AUTHORITY_VOLUMES):
+            source = sources.get(mount.get("name"), {})
+            path = "/".join(str(part) for part in (source.get("path", "no directory of the host"), mount.get("subPath")) if part)
+            known = {key: mount.get(key) for key in ("name", "mountPath", "readOnly")}
+            volumes[str(mount.get("mountPath"))] = without_unset({**known, "hostPath": path, "pathType": source.get("type")})
+        fields = {**pod, **container, "containers": sidecars, "image": re.sub(r":[^/]*$", "", str(container.get("image", "")))}
+        described = ("command", "args", "volumes", "volumeMounts")
+        return cls(parse_flags(words), volumes, {str(key): value for key, value in fields.items() if key not in described})
+
+    def on_host(self, path: str) -> str:
+        """Return where a path of the container lies on the host."""
+        points = [point for point in self.volumes if f"{path}/".startswith(f"{point.rstrip('/')}/")]
+        point = max(points, key=len, default="")
+        return f"{self.volumes[point]['hostPath'].rstrip('/')}{path.removeprefix(point.rstrip('/'))}" if point else path
 
 
 def stored(look: Look, name: str) -> Document:
     """One document of the cluster's stored configuration; empty if it has none. Raises FieldError."""
-    return _mapping(look.documents.get(name, ""), f"the stored configuration ({name})")
-
-
-def flags_of(look: Look, pod: str) -> dict[str, str]:
-    """The flags of one static pod. Raises FieldError."""
-    return _flags(_container(_mapping(look.manifests.get(pod, ""), f"{pod}.yaml")))
-
-
-def hand_edit(look: Look, pod: str) -> HandEdit | None:
-    """None if kubeadm could not tell what it would write. Raises FieldError."""
-    if pod not in look.manifests or pod not in look.rendered:
-        return None
-    actual, written = (_mapping(texts[pod], f"{pod}.yaml") for texts in (look.manifests, look.rendered))
-    has, would = (_flags(_container(manifest)) for manifest in (actual, written))
-    flags = {name: value for name, value in has.items() if would.get(name) != value and name not in _OF_THE_HOST}
-    others = [f"no --{name}" for name in would if name not in has and name not in _OF_THE_HOST]
-    volumes = _take_added_volumes(actual, written) if pod in COMPONENTS else ()
-    for one, other in ((_container(actual), _container(written)), (section(actual, "spec"), section(written, "spec"))):
-        others += [name for name in {**one, **other} if name not in ("command", "containers") and one.get(name) != other.get(name)]
-    return HandEdit(flags, volumes, tuple(str(name)[:60] for name in others))
-
-
-def _take_added_volumes(actual: Document, written: Document) -> tuple[Document, ...]:
-    """Leaves only those volumes in both manifests that extraVolumes cannot describe."""
-    volumes, mounts = _by_name(section(actual, "spec"), "volumes"), _by_name(_container(actual), "volumeMounts")
-    usual = _by_name(section(written, "spec"), "volumes").keys() | _by_name(_container(written), "volumeMounts").keys()
-    added = []
-    for name in [name for name in volumes if name in mounts and name not in usual]:
-        source, mount = section(volumes[name], "hostPath"), mounts[name]
-        if source and mount.keys() <= {"name", "mountPath", "readOnly"}:
-            added.append(_without_unset({**mount, "hostPath": source.get("path"), "pathType": source.get("type")}))
-            del volumes[name], mounts[name]
-    # kubeadm mounts the directories of trusted authorities that the host has at that moment.
-    for manifest in (actual, written):
-        for parent, key in ((section(manifest, "spec"), "volumes"), (_container(manifest), "volumeMounts")):
-            parent[key] = {name: each for name, each in section(parent, key).items() if name not in _AUTHORITY_VOLUMES}
-    return tuple(added)
-
-
-def _by_name(parent: Document, key: str) -> dict[str, Document]:
-    """Replaces a list by a map of its entries, and returns that."""
-    entries = parent.get(key)
-    found = parent[key] = {str(each.get("name")): each for each in (entries if isinstance(entries, list) else ()) if isinstance(each, dict)}
-    return found
-
-
-def missing_edits(cluster: Mapping[str, Any], pod: str, edit: HandEdit) -> list[str]:
-    """Names of the flags and volumes of an edit that this ClusterConfiguration says nothing about."""
-    component = _component(cluster, pod)
-    volumes = _by_name(dict(component), "extraVolumes")
-    flags = (f"--{name}" for name in edit.flags if name not in _extra_args(component))
-    return [*flags, *(f"volume {volume['name']}" for volume in edit.volumes if volume["name"] not in volumes)]
+    return mapping(look.documents.get(name, ""), f"the stored configuration ({name})")
 
 
 def with_edits(control_plane: Sequence[Look]) -> Document:
-    """The stored ClusterConfiguration with the edits that all these hosts have. Raises FieldError."""
+    """The stored ClusterConfiguration with the flags and volumes that somebody has edited into the static pods of all these hosts. Raises FieldError."""
     cluster = stored(control_plane[0], "cluster")
-    for pod in ("etcd", *COMPONENTS):
-        first, *others = (hand_edit(look, pod) or HandEdit({}, (), ()) for look in control_plane)
-        component = dict(_component(cluster, pod))
-        if flags := {name: value for name, value in first.flags.items() if all(edit.flags.get(name) == value for edit in others)}:
-            component = _with_flags(component, flags, listed=not str(cluster.get("apiVersion")).endswith("v1beta3"))
-        if volumes := [volume for volume in first.volumes if all(volume in edit.volumes for edit in others)]:
-            component["extraVolumes"] = [*_by_name(dict(component), "extraVolumes").values(), *volumes]
-        cluster |= {COMPONENTS[pod]: component} if pod in COMPONENTS else {"etcd": {**section(cluster, "etcd"), "local": component}}
+    if cluster.get("imageRepository") == FORMER_REPOSITORY:
+        del cluster["imageRepository"]
+    for name in ("etcd", *COMPONENTS):
+        if not all(name in look.rendered for look in control_plane):
+            continue
+        written = StaticPod.read(control_plane[0].rendered, name)
+        first, *others = (StaticPod.read(look.manifests, name) for look in control_plane)
+        edited = {flag: values for flag, values in first.flags.items() if written.flags.get(flag) != values and flag not in _OF_THE_HOST}
+        flags = {flag: values for flag, values in edited.items() if all(other.flags.get(flag) == values for other in others)}
+        added = (volume for point, volume in first.volumes.items() if point not in written.volumes and volume["hostPath"].startswith("/"))
+        volumes = [volume for volume in added if name in COMPONENTS and all(volume in other.volumes.values() for other in others)]
+        if flags or volumes:
+            _set_flags(cluster, name, extra_args(component(cluster, name)) | flags)
+        if volumes:
+            component(cluster, name)["extraVolumes"] = [*extra_volumes(component(cluster, name)), *volumes]
     return cluster
 
 
-def _component(cluster: Mapping[str, Any], pod: str) -> Document:
+def component(cluster: Mapping[str, Any], pod: str) -> Document:
+    """Return the section of a ClusterConfiguration that describes this static pod."""
     return section(cluster, COMPONENTS[pod]) if pod in COMPONENTS else section(section(cluster, "etcd"), "local")
 
 
-def _extra_args(component: Document) -> set[str]:
-    return set(section(component, "extraArgs") or _by_name(dict(component), "extraArgs"))
+def extra_args(settings: Document) -> Flags:
+    """Return the flags of such a section, from a map (v1beta3) or a list (v1beta4)."""
+    pairs = section(settings, "extraArgs").items() or [(flag.get("name"), flag.get("value")) for flag in _entries(settings, "extraArgs")]
+    return parse_flags(f"--{name}={str(value).lower() if isinstance(value, bool) else value}" for name, value in pairs)
+
+
+def extra_volumes(settings: Document) -> list[Document]:
+    """Return the volumes of such a section."""
+    return _entries(settings, "extraVolumes")
+
+
+def _set_flags(cluster: Document, pod: str, flags: Flags) -> None:
+    """Replace the flags of a static pod in the ClusterConfiguration. v1beta3 cannot hold a flag with several values."""
+    listed: Any = [{"name": name, "value": value} for name, values in flags.items() for value in values]
+    if str(cluster.get("apiVersion")).endswith("v1beta3"):
+        listed = {name: values[0] for name, values in flags.items() if len(values) == 1}
+    changed = {**component(cluster, pod), "extraArgs": listed or None}
+    cluster |= {COMPONENTS[pod]: changed} if pod in COMPONENTS else {"etcd": {**section(cluster, "etcd"), "local": changed}}
+
+
+def _for_all_hosts(control_plane: Sequence[Look]) -> Document:
+    """Return `with_edits` without the flags that have the address of a host. With them, the cluster could neither grow nor move."""
+    cluster = with_edits(control_plane)
+    addresses = {node.address for node in control_plane[0].nodes}
+    addresses |= {
+        address for look in control_plane for address in StaticPod.read(look.manifests, "kube-apiserver").flags.get("advertise-address", ())
+    }
+    for name in ("etcd", *COMPONENTS):
+        flags = extra_args(component(cluster, name))
+        shared = {flag: values for flag, values in flags.items() if addresses.isdisjoint(re.findall(r"[0-9.]{7,}", " ".join(values)))}
+        if shared != flags:
+            _set_flags(cluster, name, shared)
+    return cluster
+
+
+def names_a_host(name: str, look: Look) -> bool:
+    """Return True if a DNS name is that of one of the cluster's Nodes, with or without a domain."""
+    return not is_ipv4(name) and any(node.name in (name, name.partition(".")[0]) or node.name.startswith(f"{name}.") for node in look.nodes)
 
 
 def settings(control_plane: Sequence[Look], hosts: Sequence[Look], names: Sequence[str]) -> Document:
     """The parts of a spec that do not concern single hosts. `names`: those that every API server's certificate has. Raises FieldError."""
     first = control_plane[0]
-    kubelet, proxy = (_without_unset(stored(first, name)) for name in ("kubelet", "kubeProxy"))
-    documents = KubeadmDocuments(cluster=_without_unset(with_edits(control_plane)), kubelet=kubelet, kube_proxy=proxy)
+    kubelet, proxy = (without_unset(stored(first, name)) for name in ("kubelet", "kubeProxy"))
+    documents = KubeadmDocuments(cluster=without_unset(_for_all_hosts(control_plane)), kubelet=kubelet, kube_proxy=proxy)
     sections = split_documents(documents, Surroundings("the stored configuration", (), (), ("SystemdCgroup = false",)))
     sections.network.setdefault("proxyMode", "iptables")
     if kubelet.get("clusterDNS") and any("clusterDNS" in note for note in sections.notes):
         sections.kubeadm.setdefault("kubelet", {})["clusterDNS"] = kubelet["clusterDNS"]
-    port = flags_of(first, "kube-apiserver").get("secure-port", "6443")
-    if str(sections.endpoint.pop("port", port)) != port:  # the name is that of a load balancer, and hosts must not take it for their own
+    port = StaticPod.read(first.manifests, "kube-apiserver").flags.get("secure-port", ("6443",))[-1]
+    # Hosts point the domain to themselves, which must not happen to the name of a load balancer or of a host.
+    is_of_balancer = str(sections.endpoint.pop("port", port)) != port
+    if is_of_balancer or names_a_host(sections.endpoint.get("domain", ""), first):
         del sections.endpoint["domain"]
     if port.isdecimal() and port != "6443":
         sections.endpoint["port"] = int(port)
@@ -145,14 +169,8 @@ def section(document: Mapping[str, Any], name: str) -> Document:
     return found if isinstance(found, dict) else {}
 
 
-def _with_flags(component: Document, flags: Mapping[str, str], *, listed: bool) -> Document:
-    if not listed:
-        return {**component, "extraArgs": {**section(component, "extraArgs"), **flags}}
-    kept = [flag for flag in component.get("extraArgs") or () if not isinstance(flag, dict) or flag.get("name") not in flags]
-    return {**component, "extraArgs": [*kept, *({"name": name, "value": value} for name, value in flags.items())]}
-
-
-def _mapping(text: str, where: str) -> Document:
+def mapping(text: str, where: str) -> Document:
+    """Return the one object of a YAML text; an empty one for an empty text. Raises FieldError."""
     try:
         documents = yaml_reader.load(text, _LARGEST)
     except yaml_reader.UNREADABLE as error:
@@ -162,19 +180,13 @@ def _mapping(text: str, where: str) -> Document:
     return dict(documents[0]) if documents else {}
 
 
-def _container(manifest: Document) -> Document:
-    containers = section(manifest, "spec").get("containers")
-    return containers[0] if isinstance(containers, list) and containers and isinstance(containers[0], dict) else {}
+def _entries(parent: Mapping[str, Any], key: str) -> list[Document]:
+    entries = parent.get(key)
+    return [each for each in entries if isinstance(each, dict)] if isinstance(entries, list) else []
 
 
-def _flags(container: Document) -> dict[str, str]:
-    command = container.get("command")
-    pairs = (str(word)[2:].partition("=") for word in (command if isinstance(command, list) else ()) if str(word).startswith("--"))
-    return {name: value if equals else "true" for name, equals, value in pairs}
-
-
-def _without_unset(document: Document, parent: str = "") -> Document:
-    """kubeadm stores every field, also those that nobody has set. Only conntrack tells zero from unset."""
+def without_unset(document: Document, parent: str = "") -> Document:
+    """Return the document without empty values: kubeadm stores every field, also those that nobody has set. Only conntrack tells zero from unset."""
     unset: tuple[object, ...] = (None, "", {}) if parent == "conntrack" else (None, "", {}, "0s")
-    values = {name: _without_unset(value, name) if isinstance(value, dict) else value for name, value in document.items()}
+    values = {name: without_unset(value, name) if isinstance(value, dict) else value for name, value in document.items()}
     return {name: value for name, value in values.items() if value not in unset}

@@ -36,6 +36,7 @@ def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = F
         hardened=joined and view.state.hardened,
         ports=reserved_ports(view),
         foreign=host.foreign,
+        node=host.name if host.foreign else "",
     )
     return Job(name, revision.script(name), op, timeout=900)
 

@@ -4,23 +4,27 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Iterator
+from dataclasses import replace
 
-from sealcluster.api import Network, Reason
+from sealcluster.api import ACCEPT_ANNOTATION, Network, Reason
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.look import COMPONENTS, Look
+from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.look import Look
 from sealcluster.core.ops import Job, PrepareConversion
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
-from sealcluster.render.foreign_cluster import hand_edit, missing_edits, section, stored
+from sealcluster.render.foreign_cluster import section, stored
 from sealcluster.rules import waits
 from sealcluster.rules.check import Check
+from sealcluster.rules.differences import Target
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.environment import host_env, registry_user
-from sealcluster.rules.foreign_cluster import ForeignCluster, judged, some
+from sealcluster.rules.foreign_cluster import ForeignCluster, judged
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
 from sealcluster.rules.init_control_plane import static_files
+from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_image, balancer_written
 
 PREPARE_JOB = "prepare-conversion"
@@ -33,20 +37,44 @@ def obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
     assert view.rootfs is not None
     if not recipe_of(view.rootfs):
         yield judged("images", f"{view.rootfs.ref} is no built-in image", f"set spec.images to kubernetes:{view.rootfs.version}")
-    yield from cluster.obstacles()
     if (
         not section(stored(cluster.first, "cluster"), "networking").get("podSubnet")
         and view.spec.network.pod_subnet == Network().pod_subnet
     ):
         yield judged("networks", "the pod network is unknown", "undo the adoption, set spec.network.podSubnet, and adopt the cluster again")
+    yield from host_obstacles(view, cluster)
+    yield from _registry(view, cluster)
+
+
+def host_obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
+    """The differences that stop the conversion of these hosts."""
+    yield from cluster.obstacles(target(view))
     for name, look in cluster.hosts.items():
         yield from _runtime(view, view.hosts[name], look)
-        for pod in ("etcd", *COMPONENTS) if look.is_control_plane else ():
-            edit = hand_edit(look, pod)
-            lost = missing_edits(view.spec.kubeadm.cluster, pod, edit) if edit else []
-            remedy = "add that to spec.kubeadm.cluster, or undo the edit"
-            yield judged("static-pods", lost and f"{pod} was edited by hand: {some(lost)}", remedy, name)
-    yield from _registry(view, cluster)
+
+
+def target(view: ClusterView) -> Target:
+    """Return what the spec asks of the conversion."""
+    own_balancer = view.spec.endpoint.load_balancer != EXTERNAL
+    return Target(cluster_inputs(view), own_balancer, view.annotations.get(ACCEPT_ANNOTATION, ""))
+
+
+def hosts_to_compare(view: ClusterView) -> list[HostView]:
+    """Return the reachable hosts whose conversion is asked for and has not begun, control-plane hosts first."""
+    hosts = (h for h in (*view.control_plane, *view.workers) if h.foreign and view.desired_images(h))
+    return [h for h in hosts if h.name not in view.updates.updating and not h.done(INIT_SCRIPT)]
+
+
+def rewritten_by_kubeadm(host: HostView) -> bool:
+    """Return True once an update has begun to replace the static pods or the kubelet's configuration of a host."""
+    return host.facts is not None and not host.facts.journal.keys().isdisjoint((ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB))
+
+
+def still_foreign(view: ClusterView, host: HostView, look: Look) -> Look:
+    """Return the look without what kubeadm has rewritten from the spec, or what cannot be compared any more for that reason."""
+    if any(map(rewritten_by_kubeadm, view.control_plane)):
+        look = replace(look, documents={})
+    return replace(look, kubelet_config="") if rewritten_by_kubeadm(host) else look
 
 
 def _runtime(view: ClusterView, host: HostView, look: Look) -> Iterator[Check]:
@@ -69,13 +97,14 @@ def _registry(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
             yield judged("registry", text, "free it, or give the role registry to another host", host.name)
 
 
-def prepare_job(view: ClusterView, host: HostView) -> Job:
-    """The job that connects a foreign host to the registry and to the control plane's name."""
+def prepare_job(view: ClusterView, host: HostView, kubelet_flags: tuple[str, ...]) -> Job:
+    """The job that connects a foreign host to the registry and to the control plane's name, and carries these flags over."""
     spec = view.spec
     versions = (*view.intermediate_for(host), *(image for image in view.desired_images(host) if image.type == "rootfs"))
     images = {f"registry.k8s.io/{name}:{tag}" for image in versions for name, tag in image.registry.tags() if name in _ADD_ONS}
     if not host.is_control_plane and balancer(view, host) != EXTERNAL:
         images.add(balancer_image(view, host))
+    needs_only_flags = host.done(PREPARE_JOB, _digest(view, host))
     op = PrepareConversion(
         f"https://{spec.endpoint.domain}:{spec.endpoint.port}",
         f"{spec.registry.domain}:{spec.registry.port}",
@@ -83,6 +112,8 @@ def prepare_job(view: ClusterView, host: HostView) -> Job:
         tuple(sorted(images)),
         hosts_entries(view, host),
         static_files(view, host) if host.is_control_plane else (),
+        kubelet_flags,
+        keep_manifests=host.is_control_plane and not rewritten_by_kubeadm(host) and not needs_only_flags,
     )
     return Job(PREPARE_JOB, _digest(view, host), op, timeout=1200)
 
@@ -116,6 +147,15 @@ def ready_for_conversion(view: ClusterView, host: HostView) -> bool:
         return True
     balanced = host.is_control_plane or balancer(view, host) == EXTERNAL or (balancer_written(view, host) and balancer_answers(view, host))
     return not needs_preparation(view, host) and balanced and hosts_file_written(view, host)
+
+
+def undo_refused(phase: str = "") -> Problem:
+    """Why an adoption is not undone during a restore."""
+    text = "etcd is being restored, and the cluster's static pods and snapshots lie in the directory that undoing the adoption deletes"
+    remedy = (
+        "let the restore end first: run `sealcluster retry`; if the resource is being deleted, set deletionPolicy: Retain and apply it anew"
+    )
+    return Problem(Reason.ADOPTION_REFUSED, text, phase=phase, remedy=remedy, cluster=True)
 
 
 def reset_refused(phase: str = "") -> Problem:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File
+from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.render.foreign_cluster import StaticPod, component, extra_volumes
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.names import digest_of
 
@@ -26,6 +29,24 @@ def outdated_encryption(view: ClusterView, host: HostView) -> tuple[File, ...]:
         return ()
     found = host.facts.files.get(ENCRYPTION_PATH)
     return tuple(file for file in encryption_files(view) if found is not None and found.actual != digest_of(file))
+
+
+def foreign_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
+    """Return the path on the hosts of the keys with which an adopted cluster encrypts its Secrets; empty if it has none."""
+    path = str(spec.kubeadm.api_server_flags.get("encryption-provider-config", "")) if state.adopted else ""
+    volumes = (
+        {str(each.get("mountPath")): each for each in extra_volumes(component(spec.kubeadm.cluster, "kube-apiserver"))} if path else {}
+    )
+    return StaticPod({}, volumes, {}).on_host(path)
+
+
+def lacks_foreign_keys(view: ClusterView, host: HostView) -> str:
+    """Return the path of these keys if a new control-plane host does not have those of the leader. SealCluster has no copy of them."""
+    path = foreign_key_file(view.spec, view.state)
+    if not path or view.leader is None:
+        return ""
+    own, wanted = (h.facts.files.get(path) if h.facts is not None else None for h in (host, view.leader))
+    return path if wanted is not None and (own is None or own.actual != wanted.actual) else ""
 
 
 def missing_keys(view: ClusterView) -> str:

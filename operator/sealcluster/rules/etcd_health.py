@@ -61,25 +61,30 @@ def member_differences(view: ClusterView) -> list[str]:
     """Returns how etcd's list of members differs from the hosts, each with its remedy. Hosts that join, move or leave are left out."""
     if view.state.restore.running or not in_quorum(view):
         return []
-    return [*_members_without_host(view), *_hosts_without_member(view), *_wrong_addresses(view)]
+    return [*_strangers(view), *_hosts_without_member(view), *_wrong_addresses(view)]
 
 
-def _members_without_host(view: ClusterView) -> Iterator[str]:
+def members_without_host(view: ClusterView) -> list[ObservedMember]:
+    """Returns the members that are on none of the control-plane hosts."""
     etcd = etcd_state(view)
     hosts = (h for h in view.hosts.values() if h.was_control_plane or h.is_control_plane)
-    known = {etcd.member(h.name, h.node_ip) for h in hosts}
-    for member in etcd.members:
-        if member not in known:
-            yield (
-                f"etcd lists the member {member.name or member.id} at {', '.join(member.peer_urls)}, which is no control-plane host: "
-                f"run `etcdctl member remove {member.id}`"
-            )
+    known = {etcd.member(h.name, h.peer_ip) for h in hosts}
+    return [member for member in etcd.members if member not in known]
+
+
+def _strangers(view: ClusterView) -> Iterator[str]:
+    for member in members_without_host(view):
+        addition = "add its host to spec.hosts, or " if view.adopted else ""
+        yield (
+            f"etcd lists the member {member.name or member.id} at {', '.join(member.peer_urls)}, which is no control-plane host: "
+            f"{addition}run `etcdctl member remove {member.id}`"
+        )
 
 
 def _hosts_without_member(view: ClusterView) -> Iterator[str]:
     etcd, answering = etcd_state(view), in_quorum(view)
     for host in _settled(view):
-        if host.name not in answering and etcd.member(host.name, host.node_ip) is None:
+        if host.name not in answering and etcd.member(host.name, host.peer_ip) is None:
             yield f"etcd lists no member for {host.name}: remove the host from spec.hosts and add it again"
 
 
@@ -90,7 +95,7 @@ def _wrong_addresses(view: ClusterView) -> Iterator[str]:
         if member is not None and _leads_elsewhere(member, host):
             yield (
                 f"etcd lists {host.name} at {', '.join(member.peer_urls)}, an address that the host does not have: "
-                f"run `etcdctl member update {member.id} --peer-urls=https://{host.node_ip}:2380`"
+                f"run `etcdctl member update {member.id} --peer-urls=https://{host.peer_ip}:2380`"
             )
 
 

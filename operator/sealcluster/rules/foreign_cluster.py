@@ -10,16 +10,19 @@ from datetime import UTC, datetime
 from functools import cached_property
 from typing import Any
 
-from sealcluster.api import Reason
+from sealcluster.api import Network, Reason
+from sealcluster.api.network import Endpoint
+from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.core.look import COMPONENTS, ForeignNode, Look
+from sealcluster.core.look import COMPONENTS, ForeignNode, Look, shown
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.renewal import SHARE
-from sealcluster.render.foreign_cluster import flags_of, hand_edit, missing_edits, section, settings, stored
-from sealcluster.render.kubeadm.inputs import OLDEST_MINOR, FieldError
+from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, StaticPod, section, settings, stored
+from sealcluster.render.kubeadm.inputs import OLDEST_MINOR, ClusterInputs, FieldError, KubeadmDocuments
 from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
+from sealcluster.rules.differences import Difference, Outcome, Target, differences
 
 SHOWN = 8
 """Names that one line of the report lists."""
@@ -56,25 +59,30 @@ class ForeignCluster:
         """The parts of its spec that do not concern single hosts. Only for a cluster without blocking `checks`."""
         return settings(list(self.control_plane.values()), list(self.hosts.values()), self._common_names())
 
-    def obstacles(self) -> Iterator[Check]:
-        """What forbids the conversion to a built-in image, whatever the spec says."""
-        if stored(self.first, "kubelet").get("cgroupDriver", "systemd") != "systemd":
-            yield judged("conversion", "the kubelets use the cgroup driver cgroupfs", "migrate them and containerd to systemd")
-        for name, look in self.hosts.items():
-            if look.obstacles:
-                yield judged("conversion", f"it has {some(look.obstacles)}", "remove Docker; give each registry a folder in certs.d", name)
-            if look.runtime.settings:
-                text = f"a built-in image lacks these settings of containerd: {some(look.runtime.settings)}"
-                yield judged("conversion", text, "copy them to /etc/containerd/conf.d/NAME.toml, and mirrors to certs.d", name)
-            for pod in ("etcd", *COMPONENTS) if look.is_control_plane else ():
-                edit = hand_edit(look, pod)
-                if edit is None or edit.others:
-                    text = (
-                        f"kubeadm would undo edits of {pod}: {some(edit.others)}"
-                        if edit
-                        else f"kubeadm cannot write {pod} for a comparison"
-                    )
-                    yield judged("conversion", text, "make the static pod and the ConfigMap kubeadm-config agree", name)
+    def differences(self, target: Target | None = None) -> list[Difference]:
+        """What a conversion would change. The default target is the spec that describes the cluster as it is. Raises FieldError."""
+        return list(differences(self.first, self.hosts, target or self._own_target()))
+
+    def obstacles(self, target: Target | None = None) -> list[Check]:
+        """The differences that stop the conversion, as lines of the report. Raises FieldError."""
+        stopping = (each for each in self.differences(target) if each.outcome is Outcome.STOPS)
+        return [judged("conversion", str(each), each.remedy, each.host) for each in stopping]
+
+    def _own_target(self) -> Target:
+        found = settings(list(self.control_plane.values()) or [self.first], list(self.hosts.values()), ())
+        network, endpoint = Network.model_validate(found.get("network", {})), Endpoint.model_validate(found.get("endpoint", {}))
+        inputs = ClusterInputs(
+            self.version,
+            (),
+            str(endpoint.domain),
+            int(endpoint.port),
+            pod_subnet=str(network.pod_subnet),
+            service_subnet=str(network.service_subnet),
+            dns_domain=str(network.dns_domain),
+            proxy_mode=found["network"]["proxyMode"],
+            user_documents=KubeadmDocuments.of(found.get("kubeadm", {})),
+        )
+        return Target(inputs)
 
     def checks(self) -> list[Check]:
         """The report."""
@@ -123,13 +131,20 @@ class ForeignCluster:
             yield judged("settings", "the ConfigMap kubeadm-config is missing", "only clusters of kubeadm can be adopted")
         subnets = ", ".join(str(network[name]) for name in ("podSubnet", "serviceSubnet") if network.get(name))
         yield judged("networks", ":" in subnets and "the cluster uses IPv6", "only IPv4 clusters can be adopted", value=subnets[:100])
+        for field in ("podSubnet", "serviceSubnet"):
+            if inside := [node.name for node in self.first.nodes if _contains(network.get(field), node.address)]:
+                remedy = f"set networking.{field} in the ConfigMap kubeadm-config to a smaller range with the addresses that are in use"
+                yield judged("networks", f"networking.{field} {network[field]} contains the address of {some(inside)}", remedy)
+        if (repository := cluster.get("imageRepository")) not in (None, "", "registry.k8s.io", FORMER_REPOSITORY):
+            text = f"the control plane's container images come from {shown(repository)}, which must also have those of later versions"
+            yield judged("images", text, "to use the cluster's own registry, remove imageRepository from the manifest", level=WARNING)
         if cluster and not network.get("podSubnet"):
             text = "kubeadm does not know the pod network, so spec.network.podSubnet has its default"
             yield judged("networks", text, "set it to that of your network plugin", level=WARNING)
         endpoint = str(cluster.get("controlPlaneEndpoint") or "")[:100]
         text = "there is no controlPlaneEndpoint, so kubeadm joins no second control-plane host"
         yield judged("endpoint", not endpoint and text, "a conversion adds it", value=endpoint, level=WARNING)
-        if "encryption-provider-config" in flags_of(self.first, "kube-apiserver"):
+        if "encryption-provider-config" in StaticPod.read(self.first.manifests, "kube-apiserver").flags:
             text = "Secrets are encrypted with keys that SealCluster's backups do not have"
             yield judged("encryption", text, "keep a copy of the file in --encryption-provider-config", level=WARNING)
 
@@ -144,6 +159,14 @@ class ForeignCluster:
         ]
         wrong = f"etcd is not healthy on {some(ill)}" if ill else odd and f"etcd's voters and the control-plane hosts differ in {some(odd)}"
         yield judged("etcd", wrong, "repair or remove these members with etcdctl", value=f"{len(members)} members")
+        for name, look in self.control_plane.items():
+            pod = StaticPod.read(look.manifests, "etcd")
+            for directory in (*pod.flags.get("data-dir", ()), *pod.flags.get("wal-dir", ())):
+                if (real := pod.on_host(directory)) != directory:
+                    remedy = "use that path in etcd's flag and mountPath too, and as etcd.local.dataDir in the ConfigMap kubeadm-config"
+                    yield judged(
+                        "etcd", f"etcd's {shown(directory)} is {shown(real)} on the host, which a restore would miss", remedy, name
+                    )
 
     def _keys(self) -> Iterator[Check]:
         missing = [f"{name}:{path}" for name, look in self.control_plane.items() for path in OWN_FILES if path not in look.keys]
@@ -151,6 +174,9 @@ class ForeignCluster:
         differing += [name for name, look in self.hosts.items() if look.authority != self.first.authority and name not in differing]
         if missing:
             text, remedy = f"the authority is external: missing are {some(missing)}", "put these files on every control-plane host"
+        elif chains := [f"{name}:{file}" for name, look in self.control_plane.items() for file in look.chains]:
+            text = f"SealCluster cannot renew certificates with a chain: {some(chains)}"
+            remedy = "let clients trust the cluster's own authority, and keep only the first certificate in these files, on workers too"
         elif not self.first.rsa_service_accounts:
             text, remedy = "the key of the service accounts is not RSA", "replace /etc/kubernetes/pki/sa.key by an RSA key"
         else:
@@ -171,21 +197,13 @@ class ForeignCluster:
         yield judged("version", text, remedy, value=self.version)
 
     def _control_plane_host(self, name: str, look: Look) -> Iterator[Check]:
-        edits = {pod: hand_edit(look, pod) for pod in ("etcd", *COMPONENTS)}
-        names = {pod: missing_edits({}, pod, edit) for pod, edit in edits.items() if edit}
-        texts = [f"{pod} was edited by hand ({some(found)})" for pod, found in names.items() if found]
-        remedy = "the manifest has the edits that all control-plane hosts share; add others to spec.kubeadm.cluster"
-        yield judged("static-pods", "; ".join(texts), remedy, name, level=WARNING)
         due = any(self.now >= begins + (ends - begins) * SHARE for begins, ends in look.lives)
         text = "its certificates are renewed right after the adoption, which restarts API server, controller manager and scheduler"
         until = f"until {datetime.fromtimestamp(min(ends for _, ends in look.lives), UTC):%Y-%m-%d}" if look.lives else ""
         yield judged("certificates", due and text, "adopt at a quiet time", name, until, WARNING)
-        if lost := sorted(self._own_names(name, look) - set(self._common_names())):
-            text = f"only some API servers' certificates have {some(lost)}, which a renewal drops"
-            yield judged("certificates", text, "add what clients use to spec.certificates.extraSANs", name, level=WARNING)
 
     def _common_names(self) -> list[str]:
-        """Names that a renewal must keep: all API servers have them, and kubeadm does not add them by itself."""
+        """Names that new hosts need too: all API servers have them, and kubeadm does not add them by itself."""
         counted = Counter(name for look in self.control_plane.values() for name in look.api_names)
         own = {name for host, look in self.control_plane.items() for name in self._own_names(host, look)}
         return sorted(name for name in own if counted[name] == len(self.control_plane))
@@ -197,7 +215,8 @@ class ForeignCluster:
         except ValueError as error:
             raise FieldError("the stored configuration (cluster).networking.serviceSubnet", str(error)) from None
         usual = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", f"kubernetes.default.svc.{network.get('dnsDomain')}")
-        addresses = (node.address for node in self.first.nodes if node.name == name)
+        addresses = [node.address for node in self.first.nodes if node.name == name]
+        addresses += StaticPod.read(look.manifests, "kube-apiserver").flags.get("advertise-address", ())
         return set(look.api_names) - {*usual, service, name, *addresses}
 
 
@@ -211,6 +230,10 @@ def some(names: Iterable[str]) -> str:
     """The first few of these names, for a line of the report."""
     names = list(names)
     return ", ".join(names[:SHOWN]) + (f" and {len(names) - SHOWN} more" if len(names) > SHOWN else "")
+
+
+def _contains(subnet: object, address: str) -> bool:
+    return is_ipv4_network(str(subnet)) and is_ipv4(address) and ipaddress.IPv4Address(address) in ipaddress.IPv4Network(str(subnet))
 
 
 def _version(text: str) -> str:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 from sealcluster.api import duration
 from sealcluster.core.host_view import HostView
@@ -121,6 +122,20 @@ def node_identity(view: ClusterView, host: HostView) -> NodeIdentity:
         (*names.etcd_peer, *moving),
         new=new,
         super_admin=(initializes and new) or (host.facts is not None and "super-admin.conf" in host.facts.certificates),
+    )
+
+
+def with_present_names(view: ClusterView, host: HostView, names: Callable[[str], tuple[str, ...]]) -> NodeIdentity:
+    """Return the identity for new certificates. In a cluster of another tool, nobody knows who uses the names that they have now.
+
+    `names` reads those of a certificate.
+    """
+    node = node_identity(view, host)
+    if not view.state.adopted or host.facts is None:
+        return node
+    api, server, peer = (names(host.facts.certificates.get(name, "")) for name in ("apiserver", "etcd/server", "etcd/peer"))
+    return replace(
+        node, sans=(*node.sans, *api), etcd_server_sans=(*node.etcd_server_sans, *server), etcd_peer_sans=(*node.etcd_peer_sans, *peer)
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.view import ClusterView
@@ -50,6 +51,8 @@ def outdated_until_replaced(view: ClusterView) -> tuple[HostView, ...]:
 
 def no_longer_used(view: ClusterView, host: HostView) -> Guard:
     """No worker's load balancer and no host's registry may still point to this host. Hosts that cannot be changed are not waited for."""
+    if view.adopted:  # no phase changes them there; see `reason_to_stay`
+        return Guard()
     others = [h for h in view.desired if h.facts is not None and not view.failing(h)]
     if host.was_control_plane:
         for worker in others:
@@ -82,6 +85,14 @@ def reason_to_stay(view: ClusterView, host: HostView) -> str:
         h.facts is not None and h.facts.machine_id == host.entry.machine_id for h in view.hosts.values() if h.spec
     ):
         return "a host of an adopted cluster cannot get another name or role"
-    server = f"//{host.node_ip}:"
-    bound = next((h.name for h in view.desired if h.facts is not None and server in h.facts.kubelet_server), "")
-    return f"the kubelet on {bound} reaches the API only through it" if bound else ""
+    own = {host.node_ip, host.peer_ip}  # with two networks, the API server has the second one. A floating address is neither
+    bound = next((h.name for h in view.desired if (used := _servers_of(h)) and own.issuperset(used)), "")
+    return f"the kubelet or kubectl on {bound} reaches the API only through it" if bound else ""
+
+
+def _servers_of(host: HostView) -> set[str]:
+    """Return the addresses of other machines at which the host's kubeconfigs look for the API."""
+    if host.facts is None:
+        return set()
+    written = host.facts.kubelet_server.removeprefix("https://").partition(":")[0]
+    return {address for address in (*host.facts.api_addresses, written) if is_ipv4(address)} - host.facts.addresses

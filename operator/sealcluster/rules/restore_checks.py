@@ -16,6 +16,7 @@ from sealcluster.core.quorum import foreign_members
 from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
+from sealcluster.rules.etcd_health import members_without_host
 from sealcluster.rules.etcd_restore import (
     ETCD_RESTORE,
     OWN_DATA,
@@ -44,8 +45,25 @@ class Obstacle(NamedTuple):
 
 def obstacle(view: ClusterView, request: str) -> Obstacle | None:
     """The first reason against this restore."""
-    checks = (_every_member_answers, _lost_hosts_are_lost, _snapshot_exists, _snapshot_is_readable, _version_can_return)
+    checks = (
+        _every_member_is_known,
+        _every_member_answers,
+        _lost_hosts_are_lost,
+        _snapshot_exists,
+        _snapshot_is_readable,
+        _version_can_return,
+    )
     return next((found for check in checks if (found := check(view, request)) is not None), None)
+
+
+def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:
+    """People join hosts to an adopted cluster with kubeadm."""
+    strangers = members_without_host(view) if view.state.adopted and not view.state.restore.running else []
+    if not strangers:
+        return None
+    name = strangers[0].name or strangers[0].id
+    remedy = f"add it to spec.hosts or, if its host is gone, run `etcdctl member remove {strangers[0].id}`"
+    return Obstacle(f"etcd's member {name} is not in spec.hosts, and would go on with the old data", remedy)
 
 
 def _every_member_answers(view: ClusterView, request: str) -> Obstacle | None:
@@ -130,7 +148,9 @@ def newer_kubelet(view: ClusterView) -> str:
 def lost_quorum(view: ClusterView, patience: float = LOST_AFTER) -> tuple[Problem, ...]:
     """The problem of a cluster whose API is down because half of its control-plane hosts or more are lost."""
     total, lost = len(control_plane_on_record(view)), _lost(view, patience)
-    if view.cluster.reachable or not lost or 2 * len(lost) < total:
+    # The member of a host that leaves may be removed already.
+    former = [h for h in control_plane_on_record(view) if h.leaving and h not in lost and h.etcd_down_for >= LOST_AFTER]
+    if view.cluster.reachable or not lost or 2 * (len(lost) + len(former)) < total:
         return ()
     names = ", ".join(h.name for h in lost)
     text = f"etcd has lost its quorum: {len(lost)} of {total} control-plane hosts do not answer ({names})"

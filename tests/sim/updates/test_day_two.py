@@ -15,6 +15,22 @@ def test_overlapping_operations_end_well(seed):
     assert day_two.run(seed)[0].problems == []
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "seed",
+    [30056, 30087, 30094, 30156, 30262],
+    ids=[
+        "a host leaves an adopted cluster",
+        "a move while etcd is full",
+        "the quorum is lost after the removal of a member",
+        "a new host lacks the keys of a converted cluster",
+        "old records in the middle of a conversion",
+    ],
+)
+def test_operations_that_have_got_in_each_others_way_end_well(seed):
+    assert day_two.run(seed)[0].problems == []
+
+
 async def _no_review(_guard, _view):
     return False
 

@@ -148,6 +148,10 @@ class ModelCerts:
         """Expiry as Unix time in seconds."""
         return float(certificate_texts.read(pem)["expires"])
 
+    def names(self, pem: str) -> tuple[str, ...]:
+        """Subject alternative names."""
+        return tuple(certificate_texts.read(pem)["sans"]) if pem else ()
+
     def covers(self, pem: str, issuer: str, names: Sequence[str]) -> bool:
         """True if this CA issued the certificate and it contains all these names."""
         content = certificate_texts.read(pem)

@@ -120,6 +120,8 @@ class ControlPlanes:
         address, _, port = member.peer_url.removeprefix("https://").partition(":")
         boot, redirects = source.redirects
         reached = redirects.get(address, address) if boot == source.boots else address
+        if reached == target.peer_address:
+            return reached in certificate_texts.read(target.files.text(f"{PKI}/etcd/peer.crt"))["sans"]
         if port != "2380" or target.node_ips[:1] not in ([], [reached]):
             return False
         return reached == address or {address, reached} <= set(certificate_texts.read(target.files.text(f"{PKI}/etcd/peer.crt"))["sans"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import hashlib
 
 from sealcluster.core.facts import Owner
@@ -27,7 +28,7 @@ from sealcluster.core.ops import (
     WriteHosts,
 )
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
-from simulator.model import certificate_texts, configs, etc_hosts, kubeadm
+from simulator.model import certificate_texts, configs, etc_hosts, foreign, kubeadm
 from simulator.model.content_ops import read_parts, unpack
 from simulator.model.etcd import EtcdRefused
 from simulator.model.execution import Execution, Failed, simulates
@@ -79,7 +80,8 @@ async def run_script(run: Execution, op: RunScript) -> None:
         run.machine.units.stop("kubelet", run.now)
     await run.spend(0.6)
     try:
-        await bash(run, op.cwd, f"bash {op.text}", op.env)
+        with foreign.conversion(run) if op.foreign else contextlib.nullcontext():
+            await bash(run, op.cwd, f"bash {op.text}", op.env)
     finally:  # what an image's script changes is not drift
         now = {path: run.machine.files.sha256(path) for path in run.machine.managed}
         run.machine.managed = {path: digest for path, digest in now.items() if digest is not None}

@@ -132,6 +132,14 @@ class Machine:
     """`firewalld` or `ufw`. It lets in nothing but SSH and what `firewall_rules` allow."""
     firewall_rules: OpenFirewall | None = None
 
+    former_files: dict[str, str] = field(default_factory=dict)
+    """Units and settings that another tool has left, by path."""
+    needs_containerd: str = ""
+    """A package that depends on that of containerd."""
+    init_fails: bool = False
+    """True: the image's init script fails after it has replaced the programs."""
+    peer_address: str = ""
+    """The address of its etcd member, if that is not the Node's."""
     redirects: tuple[int, dict[str, str]] = (0, {})
     """The boot in which its connections to peers of etcd were redirected, and the new addresses by the former ones."""
 

@@ -105,6 +105,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         pod_images=_pod_images(machine),
         network_probe=_network_probe(model, machine, query.network),
         kubelet_server=machine.files.text(KUBELET_CONF).removeprefix("server: ").strip(),
+        api_addresses=() if "init" in machine.journal else tuple(etc_hosts.addresses(machine.hosts_text, _api_name(machine))),
+        peer_address=machine.peer_address,
         kubelet_certificate=machine.files.text(KUBELET_CERTIFICATE),
         previous_versions=frozenset(machine.previous_manifests),
         certificates=_certificates(machine) if query.certificates else {},
@@ -122,6 +124,10 @@ def _network_probe(model: Model, machine: Machine, query: NetworkQuery | None) -
     reached = (server for server in servers if server is not None and model.network.reaches(machine, server))
     api_answers = kube is not None and any(planes.api_up(server, kube, now) for server in reached)
     return planes.pod_network.probe(machine, kube, query, now, api_answers=api_answers)
+
+
+def _api_name(machine: Machine) -> str:
+    return machine.files.text(KUBELET_CONF).removeprefix("server: https://").partition(":")[0]
 
 
 def _pod_images(machine: Machine) -> dict[str, str]:

@@ -9,10 +9,15 @@ from sealcluster.api import SealClusterSpec, made_from, validate, validate_chang
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.options import ClusterOptions
+from sealcluster.cli.output import differences
 from sealcluster.core.facts import EtcdFacts, HostFacts, ObservedMember, Owner
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.core.look import COMPONENTS, ForeignNode, Look, Runtime
+from sealcluster.core.look import COMPONENTS, Change, ForeignNode, Look, Runtime
+from sealcluster.host.forecast import CONTAINERD, Forecast
 from sealcluster.host.look import parse_look
+from sealcluster.render.foreign_cluster import with_edits
+from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments
+from sealcluster.rules.differences import Outcome, Target
 from sealcluster.rules.foreign_cluster import ForeignCluster
 from unit.core.views import spec
 
@@ -57,6 +62,13 @@ def cluster(stored=None, facts=None, node=NODE, api_server=None, **more):
     return ForeignCluster(look, {"m1": look}, now=0.0)
 
 
+RESTORED_BY_HAND = pod(
+    "--data-dir=/var/lib/etcd",
+    mounts=[{"name": "data", "mountPath": "/var/lib/etcd"}],
+    volumes=[{"name": "data", "hostPath": {"path": "/var/lib/restored"}}],
+)
+
+
 def parsed(**sections):
     text = "".join(f"\n=mark {title.replace('_', '-').replace('0', ' 0')}\n{content}" for title, content in {**sections, "end": ""}.items())
     return parse_look(text.encode(), "mark", cluster().first.facts)
@@ -76,6 +88,9 @@ def test_a_healthy_cluster_has_no_findings_and_keeps_its_settings():
         ({"stored": {"etcd": {"external": {"endpoints": ["x"]}}}}, "etcd is external"),
         ({"facts": {"etcd": EtcdFacts("1", "1", healthy=False)}}, "etcd is not healthy on m1"),
         ({"node": replace(NODE, runtime="cri-o://1.30")}, "it runs cri-o://1.30"),
+        ({"chains": ("ca.crt",)}, "cannot renew certificates with a chain: m1:ca.crt"),
+        ({"node": replace(NODE, address="10.244.1.10")}, "networking.podSubnet 10.244.0.0/16 contains the address of m1"),
+        ({"manifests": {"etcd": RESTORED_BY_HAND}}, "etcd's /var/lib/etcd is /var/lib/restored on the host"),
         ({"keys": {}}, "the authority is external"),
         ({"stored": {"kubernetesVersion": "v1.31.0"}}, "an upgrade is half done"),
         ({"node": replace(NODE, version="v1.29.1")}, "an upgrade is half done"),
@@ -101,7 +116,9 @@ def test_flags_and_volumes_that_were_edited_by_hand_become_settings():
 
 def test_other_edits_stop_only_the_conversion():
     found = cluster(api_server=pod(resources={"limits": {"cpu": "1"}}))
-    assert [check.message for check in found.obstacles() if check.blocks] == ["kubeadm would undo edits of kube-apiserver: resources"]
+    assert [check.message for check in found.obstacles()] == [
+        'the conversion would change kube-apiserver/resources from {"limits": {"cpu": "1"}} to nothing'
+    ]
     assert not any(check.blocks for check in found.checks())
 
 
@@ -116,24 +133,122 @@ def test_sealos_registry_and_address_are_kept():
 
 
 @pytest.mark.parametrize(
-    ("sections", "wanted"),
+    ("text", "wanted"),
     [
-        ({}, Runtime()),
-        ({"containerd": f'root = "/data"\n{CRI}.containerd]\nsnapshotter = "zfs"'}, Runtime("/data", "zfs")),
-        ({"containerd": "[plugins.'io.containerd.cri.v1.images']\nsnapshotter = 'native'"}, Runtime(snapshotter="native")),
-        ({"containerd": f'{CRI}.containerd.runtimes.gpu]\ntype = "x"'}, Runtime(settings=("containerd.runtimes.gpu",))),
-        (dict.fromkeys(("containerd", "drop_in0"), f'{CRI}.containerd.runtimes.gpu]\ntype = "x"'), Runtime()),
-        ({"containerd": f'{CRI}.registry.configs."r:1".auth]\npassword = "secret"'}, Runtime(settings=("registry.configs.r:1",))),
-        ({"containerd": f'{CRI}.registry.configs."r:1".auth]\npassword = "secret"', "registry": "r:1"}, Runtime()),
-        ({"containerd": f'{CRI}.cni]\nbin_dir = "/usr/lib/cni"'}, Runtime(settings=("cni.bin_dir",))),
-        ({"containerd": 'password = "secret'}, Runtime(settings=("text that is no TOML",))),
-        ({"containerd": 'root = "/a; reboot"'}, Runtime(settings=("root or snapshotter",))),
+        ("", Runtime()),
+        (f'root = "/data"\n{CRI}.containerd]\nsnapshotter = "zfs"', Runtime("/data", "zfs")),
+        ("[plugins.'io.containerd.cri.v1.images']\nsnapshotter = 'native'", Runtime(snapshotter="native")),
     ],
 )
-def test_settings_of_containerd(sections, wanted):
-    look = parsed(**sections)
-    assert look.runtime == wanted
-    assert "secret" not in repr(look)
+def test_containerd_keeps_its_data(text, wanted):
+    forecast = Forecast({CONTAINERD: text})
+    assert (forecast.runtime(), list(forecast.changes())) == (wanted, [])
+
+
+def stops(found, accepted="", **documents):
+    """Names of the differences that stop the conversion to a spec with these documents."""
+    inputs = ClusterInputs("v1.33.4", (), "api.example", pod_subnet="10.244.0.0/16", service_subnet="10.96.0.0/12", proxy_mode="iptables")
+    target = Target(replace(inputs, user_documents=KubeadmDocuments(**documents)), accepted=accepted)
+    return [each.change.name for each in found.differences(target) if each.outcome is Outcome.STOPS]
+
+
+def flags(*pairs):
+    return {"extraArgs": [{"name": name, "value": value} for name, value in pairs]}
+
+
+ISSUERS = (("service-account-issuer", "https://a"), ("service-account-issuer", "https://b"))
+ENCRYPTION = {"name": "keys", "hostPath": "/etc/keys", "mountPath": "/etc/keys"}
+ENCRYPTED = pod(
+    "--encryption-provider-config=/etc/keys/config.yaml",
+    mounts=[{"name": "keys", "mountPath": "/etc/keys"}],
+    volumes=[{"name": "keys", "hostPath": {"path": "/etc/keys"}}],
+)
+
+
+def with_proxy(text):
+    return {"documents": {"cluster": yaml.safe_dump(STORED), "kubeProxy": text}}
+
+
+@pytest.mark.parametrize(
+    ("changes", "names", "remedy"),
+    [
+        (
+            {"api_server": pod(*(f"--{name}={value}" for name, value in ISSUERS))},
+            ["kube-apiserver/--service-account-issuer"],
+            {"cluster": {"apiServer": flags(*ISSUERS)}},
+        ),
+        (
+            {"api_server": ENCRYPTED},
+            ["kube-apiserver/--encryption-provider-config", "kube-apiserver/mount:/etc/keys"],
+            {"cluster": {"apiServer": {**flags(("encryption-provider-config", "/etc/keys/config.yaml")), "extraVolumes": [ENCRYPTION]}}},
+        ),
+        (
+            {"stored": {"imageRepository": "mirror.example/k8s"}},
+            ["kubeadm/imageRepository"],
+            {"cluster": {"imageRepository": "mirror.example/k8s"}},
+        ),
+        ({"stored": {"proxy": {"disabled": True}}}, ["kubeadm/proxy.disabled"], {"cluster": {"proxy": {"disabled": True}}}),
+        (
+            {"stored": {"etcd": {"local": {"dataDir": "/data/etcd"}}}},
+            ["kubeadm/etcd.local.dataDir"],
+            {"cluster": {"etcd": {"local": {"dataDir": "/data/etcd"}}}},
+        ),
+        (with_proxy("ipvs: {strictARP: true}"), ["kube-proxy/ipvs.strictARP"], {"kube_proxy": {"ipvs": {"strictARP": True}}}),
+    ],
+    ids=["a flag twice", "encryption at rest", "a repository", "no kube-proxy", "etcd's directory", "kube-proxy's settings"],
+)
+def test_what_the_spec_lacks_stops_the_conversion_until_the_spec_has_it(changes, names, remedy):
+    found = cluster(**changes)
+    assert (stops(found), stops(found, **remedy)) == (names, [])
+
+
+def test_a_difference_is_accepted_by_its_name_unless_it_is_fatal():
+    found = cluster({"etcd": {"local": {"dataDir": "/data/etcd"}}}, api_server=pod("--event-ttl=7h"))
+    fatal, other = "kubeadm/etcd.local.dataDir", "kube-apiserver/--event-ttl"
+    assert stops(found, "m2=*, kube-scheduler/*") == [fatal, other]
+    assert [stops(found, accepted) for accepted in (other, f"m1={other}", "*")] == [[fatal]] * 3
+    assert stops(found, other, cluster={"etcd": {"local": {"dataDir": "/elsewhere"}}}) == [fatal]
+
+
+def test_no_setting_of_one_host_becomes_one_of_all():
+    first, second = (cluster(api_server=pod(f"--event-ttl={hours}h")).first for hours in (1, 2))
+    found = ForeignCluster(first, {"m1": first, "m2": second}, 0.0)
+    assert "kubeadm" not in found.settings()
+    assert stops(found, cluster={"apiServer": flags(("event-ttl", "1h"))}) == ["kube-apiserver/--event-ttl"]
+    alone = cluster(manifests={**first.rendered, "etcd": pod("--listen-metrics-urls=http://127.0.0.1:2381,http://10.0.0.1:2381")})
+    assert "10.0.0.1" not in str(alone.settings())
+
+
+def test_a_newer_etcd_than_kubeadm_knows_is_no_difference():
+    usual = cluster().first.rendered
+    running, written = ({**usual, "etcd": pod(image=f"registry.k8s.io/etcd:{tag}")} for tag in ("3.5.21-0", "3.5.12-0"))
+    assert stops(cluster(manifests=running, rendered=written)) == []
+
+
+def test_the_former_repository_is_left_behind():
+    found = cluster({"imageRepository": "k8s.gcr.io"})
+    assert ("kubeadm" in found.settings(), stops(found), with_edits([found.first]).get("imageRepository")) == (False, [], None)
+
+
+def test_the_name_of_a_host_does_not_become_that_of_the_control_plane():
+    assert "domain" not in cluster({"controlPlaneEndpoint": "m1.example:6443"}).settings().get("endpoint", {})
+    assert stops(cluster(node=replace(NODE, name="api"))) == ["names/api.example"]
+
+
+def test_the_diff_shows_hosts_with_the_same_differences_once():
+    carried = replace(
+        cluster().first, carried_flags=("--v=2",), changes=(Change("containerd/cni.bin_dir", "/usr/lib/cni", "/opt/cni/bin"),)
+    )
+    worker = replace(carried, facts=replace(carried.facts, manifests=frozenset()))
+    assert differences.lines(ForeignCluster(carried, {"w1": worker, "w2": worker}, 0.0).differences()) == [
+        "",
+        "--- now",
+        "+++ after the conversion",
+        "@@ w1, w2 @@",
+        "- containerd/cni.bin_dir: /usr/lib/cni",
+        "+ containerd/cni.bin_dir: /opt/cni/bin  # stops the conversion",
+        "  kubelet/--v: 2  # carried over",
+    ]
 
 
 @pytest.mark.parametrize("line", ["m1", "M 1|10.0.0.1|id|v1|r|True", "m1|10.0.0.1|id|v1|\x1b[2J|True"])

@@ -18,7 +18,7 @@ from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.input.ssh_names import targets
 from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, LoginOptions, OutputOptions
-from sealcluster.cli.output import preflight_table
+from sealcluster.cli.output import differences, preflight_table
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError
@@ -44,7 +44,8 @@ def adopt(
 ) -> None:
     """Look at a running cluster of kubeadm or sealos, and print the SealCluster that adopts it. Changes nothing and stores nothing.
 
-    The report goes to standard error. Exits with code 3 if something stands in the way. To adopt the cluster, apply the manifest.
+    The report, with a diff of what a later conversion would change, goes to standard error.
+    Exits with code 3 if something stands in the way. To adopt the cluster, apply the manifest.
 
     Example: sealcluster adopt --master 10.0.0.11 > cluster.yaml
     """
@@ -60,6 +61,7 @@ def adopt(
     typer.echo("\n".join(preflight_table.lines(checks)), err=True)
     if any(check.blocks for check in checks):
         raise typer.Exit(errors.BLOCKED)
+    typer.echo("\n".join(differences.lines(cluster.differences())), err=True)
     hosts = [_host(node, cluster, spec["hosts"][0]) for node in cluster.first.nodes]
     spec.update(cluster.settings(), hosts=sorted(hosts, key=lambda host: host["roles"]))
     validated(document)

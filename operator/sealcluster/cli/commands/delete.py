@@ -8,16 +8,15 @@ import typer
 
 from sealcluster.api import DeletionPolicy, SealCluster
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.context import Context, make_context
+from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
-from sealcluster.rules.conversion import reset_refused
+from sealcluster.rules.conversion import reset_refused, undo_refused
 
 
 def delete(
@@ -50,10 +49,10 @@ def delete(
             reason=Reason.INVALID_SPEC,
             remedy="finish the deletion with --reset",
         )
-    if policy is DeletionPolicy.RESET and applied.spec.adopt and _converted(context, records):
-        refusal = reset_refused()
-        raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)
     state = context.environment.run(records.management.load_state())[0] if policy is DeletionPolicy.RESET else None
+    if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
+        refusal = reset_refused() if state.converted else undo_refused()
+        raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)
     confirm("delete", applied.name, _effect(applied, policy, hosts=len(state.inventory) if state else 0), yes=yes)
     if policy is DeletionPolicy.RESET:
         delete_cluster(context, Request(applied, login=login, registries=registries), wait)
@@ -63,11 +62,6 @@ def delete(
     print_message(
         f"{records.name} keeps running; to manage it again, apply its manifest (state and certificates are in {records.directory})"
     )
-
-
-def _converted(context: Context, records: Records) -> bool:
-    state = context.environment.run(records.management.load_state())[0]
-    return state is not None and state.converted
 
 
 def _effect(cluster: SealCluster, policy: DeletionPolicy, *, hosts: int) -> str:

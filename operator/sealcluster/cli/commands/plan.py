@@ -7,7 +7,7 @@ import typer
 from sealcluster.cli import errors
 from sealcluster.cli.context import emit, make_context, show
 from sealcluster.cli.input.request import make_request
-from sealcluster.cli.inspect import observe
+from sealcluster.cli.inspect import compare, observe
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import (
     ClusterArgument,
@@ -20,7 +20,8 @@ from sealcluster.cli.options import (
     OutputOptions,
     RegistryOptions,
 )
-from sealcluster.cli.output import plan_table
+from sealcluster.cli.output import differences, plan_table
+from sealcluster.rules.differences import Outcome
 
 
 def plan(
@@ -43,11 +44,17 @@ def plan(
         if managed_cluster.plan(context, management, cluster, output.format) and exit_code:
             raise typer.Exit(errors.DIFFERENT)
         return
-    report = observe(context, make_request(context, cluster, file, login, registries))
+    request = make_request(context, cluster, file, login, registries)
+    report = observe(context, request)
+    found = compare(context, request, report.view)
+    stopping = [each for each in found if each.outcome is Outcome.STOPS]
     if output.format is Format.TEXT:
-        show(plan_table.lines(report))
+        remedies = dict.fromkeys(f"remedy for {each.change.name}: {each.remedy}" for each in stopping)
+        show([*plan_table.lines(report), *differences.lines(found), *remedies])
     else:
-        emit(plan_table.document(report), output.format)
+        emit(plan_table.document(report) | ({"differences": differences.document(found)} if found else {}), output.format)
+    if stopping:
+        raise typer.Exit(errors.BLOCKED)
     steps = plan_table.steps(report)
     if any(p.terminal and p.cluster for p in report.problems) or (not steps and any(p.terminal for p in report.problems)):
         raise typer.Exit(errors.BLOCKED)

@@ -145,11 +145,13 @@ class RunScript(Op):
     ports: tuple[str, ...] = ()
     """Ports and ranges that no outgoing connection may use. Hosts that an earlier release claimed have none yet."""
     foreign: bool = False
-    """True if what another tool has installed is removed first."""
+    """True if the script replaces what another tool has installed. If it fails, that is put back."""
+    node: str = ""
+    """With `foreign`: it is also put back if this Node does not become Ready."""
 
     def inputs(self) -> Inputs:
         flags = {"joined": self.joined, "hardened": self.hardened, "foreign": self.foreign}
-        inputs = Inputs({"cwd": self.cwd, "ports": ",".join(self.ports), **flags})
+        inputs = Inputs({"cwd": self.cwd, "node": self.node, "ports": ",".join(self.ports), **flags})
         return inputs.put("in/env", Exports(self.env)).put("in/command", f"bash {self.text}\n")
 
 
@@ -248,10 +250,16 @@ class PrepareConversion(Op):
     """(address, name) for /etc/hosts. Other lines for these names are removed."""
     files: tuple[File, ...] = ()
     """The audit policy, for a host that has none."""
+    kubelet_flags: tuple[str, ...] = ()
+    """Flags that the kubelet gets from the former unit. They are added to kubeadm's file of flags."""
+    keep_manifests: bool = False
+    """True if the present static pods count as kubeadm's from now on."""
 
     def inputs(self) -> Inputs:
         url = f'"http://{word(self.registry)}"'
         mirror = f'server = {url}\n[host.{url}]\n[host.{url}.header]\nAuthorization = "Basic {self.login}"\n'
-        inputs = Inputs({"server": self.server, "images": self.images, "hosts_names": " ".join(word(name) for _, name in self.entries)})
+        names = " ".join(word(name) for _, name in self.entries)
+        inputs = Inputs({"server": self.server, "images": self.images, "hosts_names": names, "keep": self.keep_manifests})
+        inputs = inputs.put("in/flags", " ".join(self.kubelet_flags))
         block = "".join(f"{word(address)} {word(name)}\n" for address, name in self.entries)
         return inputs.put("in/mirror", mirror).put("in/block", block).put_files(self.files)

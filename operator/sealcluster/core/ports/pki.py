@@ -107,6 +107,10 @@ class Certs(Protocol):
         """Return the certificate's notAfter in seconds since the epoch."""
         ...
 
+    def names(self, pem: str) -> tuple[str, ...]:
+        """Return the DNS names and addresses in a certificate; none for a text that is no certificate."""
+        ...
+
     def verify(self, pki: PKI) -> None:
         """Raise TerminalError if these authorities and keys cannot be used."""
         ...

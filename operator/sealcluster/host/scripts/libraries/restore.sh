@@ -23,6 +23,15 @@ read_manifest() {
 	image=$(sed -n 's/^ *image: *//p' "$1" | head -n 1)
 	[ -n "$member" ] && [ -n "$peer" ] && [ "$data" != "$R" ] ||
 		fail "$doing: $1 lacks --name, --initial-advertise-peer-urls or --data-dir"
+	# After a restore by hand, the pod often has another directory of the host at that path.
+	for point in $(sed -n 's/^[ -]*mountPath: *//p' "$1"); do
+		case "$data/ $wal/" in
+		"$R$point"/* | *" $R$point"/*)
+			grep -q -x -E "[ -]*path: *$point/?" "$1" ||
+				fail "$doing: $1 mounts another directory at $point; use that directory's path in --data-dir and mountPath too" 66
+			;;
+		esac
+	done
 }
 
 # flag <manifest> <name>: value of this flag.

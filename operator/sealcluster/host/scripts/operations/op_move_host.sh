@@ -49,6 +49,10 @@ if [ -n "$api_name" ]; then
 	done
 	[ ! -e "$S/hosts/in/block" ] || point_api_at "$api_name" "$address" || fail "$doing: writing /etc/hosts failed"
 fi
+# The administrator's own flags come later in the kubelet's command line, so an address among them would win.
+for file in "$R/etc/default/kubelet" "$R/etc/sysconfig/kubelet" "$R"/etc/systemd/system/kubelet.service.d/*.conf; do
+	! grep -q -s -e --node-ip "$file" || rewrite "$file" "s/--node-ip[= ][0-9a-f.:,]+ ?//g"
+done
 # This comes last, because SealCluster reads the host's address from it.
 rewrite "$flags" "s/ *--node-ip=[^ \"]*//g; s/^(KUBELET_KUBEADM_ARGS=\"?) */\\1--node-ip=$node_ips /"
 restart_kubelet

@@ -1,7 +1,14 @@
 # Lets a host of another tool use the cluster's registry and the control plane's name, and pulls the images that it needs before its own update.
 # Uses: images hosts kubeadm
-# Inputs: server images hosts_names in/mirror in/block in/files
+# Inputs: server images hosts_names keep in/flags in/mirror in/block in/files
 doing='preparing the conversion'
+[ -z "$keep" ] || { rm -rf "$S/manifests/healthy" && keep_manifests; } || fail "$doing: copying the static pod manifests failed: $(disk_usage "$S")"
+if [ -s in/flags ]; then
+	flags=$R/var/lib/kubelet/kubeadm-flags.env
+	kept=$(sed -n 's/^KUBELET_KUBEADM_ARGS="\{0,1\}\([^"]*\).*/\1 /p' "$flags" 2>/dev/null | tail -n 1)
+	{ grep -s -v '^KUBELET_KUBEADM_ARGS=' "$flags"; printf 'KUBELET_KUBEADM_ARGS="%s%s"\n' "$kept" "$(cat in/flags)"; } >"$flags.new" &&
+		sync "$flags.new" && mv "$flags.new" "$flags" || fail "$doing: writing $flags failed: $(disk_usage "$R/var/lib")"
+fi
 [ -e "$R/etc/kubernetes/audit-policy.yml" ] || put_all "$R" || fail "$doing: writing the audit policy failed: $(disk_usage "$R/etc")"
 write_hosts "$hosts_names" || fail "$doing: writing /etc/hosts failed"
 

@@ -80,6 +80,16 @@ section static-pods
 section kubelet-server
 [ -e "$R/etc/kubernetes/kubelet.conf" ] && sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
 
+# Only adopted hosts have no managed files. Nothing moves their clients to another API server.
+if [ -e "$R/etc/kubernetes/kubelet.conf" ] && [ ! -e "$S/managed" ]; then
+	section api-addresses
+	sed -n 's#^ *server: https://\([^:/]*\).*#\1#p' "$R/etc/kubernetes/kubelet.conf" "$R/etc/kubernetes/admin.conf" | sort -u | while read -r name; do
+		printf '%s\n' "$name"
+		awk -v name="$name" '{ sub(/#.*/, ""); for (i = 2; i <= NF; i++) if ($i == name) { print $1; found = 1 } } END { exit !found }' "$R/etc/hosts" ||
+			[ -n "$R" ] || timeout 3 getent ahostsv4 "$name" | cut -d ' ' -f 1
+	done 2>/dev/null
+fi
+
 # The file also has the private key, which must not leave the host.
 section kubelet-certificate
 pem=$R/var/lib/kubelet/pki/kubelet-client-current.pem
@@ -240,6 +250,10 @@ fi
 if [ -n "$WANT_ETCD" ]; then
 	section etcd-flags
 	grep -e '^[^#]*--quota-backend-bytes=' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null
+	section etcd-peer
+	for f in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml"; do
+		[ -e "$f" ] && sed -n 's#^ *- --initial-advertise-peer-urls=https://\([0-9.]*\):2380$#\1#p' "$f" && break
+	done
 	answers=$(ask_etcd)
 	case "$? $answers" in
 	*' {'*)

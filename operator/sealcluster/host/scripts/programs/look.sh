@@ -1,6 +1,6 @@
 # Describes a host of a cluster that another tool has made. It changes nothing, and prints no key.
 # Uses: base foreign
-# Inputs: R N KEYS
+# Inputs: R N KEYS UNIT_DIRECTORIES
 etc=$R/etc/kubernetes
 pods='etcd kube-apiserver kube-controller-manager kube-scheduler'
 
@@ -13,11 +13,17 @@ stored() {
 	ask -n kube-system get configmap "$1" -o "jsonpath={.data.$2}" 2>/dev/null | head -c 65536
 }
 
+# show <file>: nothing if the host lacks it.
+show() {
+	[ ! -f "$1" ] || { section "file ${1#"$R"}" && head -c 65536 "$1"; }
+}
+
 # In a mount namespace of its own, kubeadm writes the static pods into memory.
 # shellcheck disable=SC2016 # the inner shell expands them
 render() {
 	endpoint=$(sed -n 's/^ *kubeadm.kubernetes.io\/kube-apiserver.advertise-address.endpoint: //p' "$etc/manifests/kube-apiserver.yaml")
 	node=$(sed -n 's/^ *- --name=//p' "$etc/manifests/etcd.yaml" 2>/dev/null)
+	data=$(printf '%s\n' "$cluster" | sed -n 's/^ *dataDir: *//p')
 	{
 		printf '%s\n---\n%s\nkind: InitConfiguration\n' "$cluster" "$(printf '%s\n' "$cluster" | grep '^apiVersion: ')"
 		printf 'localAPIEndpoint: {advertiseAddress: "%s", bindPort: %s}\n' "${endpoint%:*}" "${endpoint##*:}"
@@ -25,7 +31,7 @@ render() {
 	} | timeout 20 unshare --mount sh -c '
 		mount -t tmpfs tmpfs "$0" && cd "$0" && cat >config && kubeadm init phase control-plane all --config config >&2 || exit
 		! mount -t tmpfs tmpfs "$2" || kubeadm init phase etcd local --config config >&2
-		for file in *.yaml; do printf "\n=%s rendered %s\n" "$1" "${file%.yaml}" && head -c 65536 "$file"; done' "$etc/manifests" "$N" "$R/var/lib/etcd"
+		for file in *.yaml; do printf "\n=%s rendered %s\n" "$1" "${file%.yaml}" && head -c 65536 "$file"; done' "$etc/manifests" "$N" "$R${data:-/var/lib/etcd}"
 }
 
 section authority
@@ -42,11 +48,31 @@ section obstacles
 for path in /var/run/docker.sock /etc/containerd/certs.d/_default; do
 	[ ! -e "$R$path" ] || printf '%s\n' "$path"
 done
-section containerd
-head -c 65536 "$R/etc/containerd/config.toml" 2>/dev/null
-for file in "$R"/etc/containerd/conf.d/*.toml; do
-	[ ! -f "$file" ] || { section "drop-in $(printf '%s' "$file" | cksum)" && head -c 65536 "$file"; }
+for directory in $UNIT_DIRECTORIES; do
+	for file in "$R$directory"/kubelet.service "$R$directory"/containerd.service "$R$directory"/kubelet.service.d/*.conf \
+		"$R$directory"/containerd.service.d/*.conf; do
+		show "$file"
+		sed -n 's/^ *EnvironmentFile *= *-\{0,1\}//p' "$file" 2>/dev/null | while IFS= read -r path; do show "$R$path"; done
+	done
 done
+for file in "$R/var/lib/kubelet/kubeadm-flags.env" "$R/var/lib/kubelet/config.yaml" "$R/etc/default/kubelet" "$R/etc/sysconfig/kubelet" \
+	"$R/etc/containerd/config.toml" "$R"/etc/containerd/conf.d/*.toml "$R"/etc/containerd/certs.d/*/hosts.toml; do
+	show "$file"
+done
+section kubelet
+for file in $(grep -l -s -x kubelet "$R"/proc/[0-9]*/comm); do
+	# A container may run a kubelet of its own.
+	[ "$(readlink "${file%comm}ns/pid")" != "$(readlink "$R/proc/1/ns/pid")" ] || { tr '\000' '\n' <"${file%comm}cmdline" && break; }
+done 2>/dev/null
+section containerd-defaults
+containerd config default 2>/dev/null
+section removed
+former_files
+section purge-refused
+said=$(purge_packages --dry-run 2>&1) || printf '%s\n' "${said:-the package manager fails}" | grep -E 'depends on|is needed by' ||
+	printf '%s\n' "${said:-the package manager fails}" | tail -n 1
+section chains
+(cd "$etc/pki" && grep -c 'BEGIN CERTIFICATE' ./*.crt etcd/*.crt /dev/null) 2>/dev/null | sed -n 's#^\(\./\)\{0,1\}\(.*\):\([2-9]\|[0-9][0-9]\)$#\2#p'
 section registry
 sed -n 's#^address: *"\{0,1\}http://\([^" /]*\).*#\1#p' "$R/etc/image-cri-shim.yaml" 2>/dev/null
 if [ -e "$R/etc/registry/registry_htpasswd" ] && unit_exists registry.service; then section serves; fi

@@ -1,0 +1,23 @@
+"""Compare one foreign host with what it is to become, right before it is changed."""
+
+from __future__ import annotations
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import TransientError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context
+from sealcluster.rules.conversion import host_obstacles, needs_preparation, prepare_job, still_foreign
+from sealcluster.rules.foreign_cluster import ForeignCluster, refusal
+
+
+async def prepare(context: Context, view: ClusterView, host: HostView) -> None:
+    """Look at the host and prepare it, unless nothing is left to do. Raises TerminalError, with nothing touched, if a difference stops it."""
+    seen = await context.executor.look(host.name)
+    if seen.error:
+        raise TransientError(f"asking the API on {host.name}: {seen.error}", reason=Reason.CONTROL_PLANE_UNHEALTHY, host=host.name)
+    look = still_foreign(view, host, seen)
+    if error := refusal(host_obstacles(view, ForeignCluster(look, {host.name: look}, view.now)), "converting the host"):
+        raise error
+    if look.carried_flags or needs_preparation(view, host):
+        await context.executor.run(host.name, prepare_job(view, host, look.carried_flags), reason=Reason.HOST_CHANGE_FAILED)

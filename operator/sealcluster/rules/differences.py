@@ -1,0 +1,173 @@
+"""Judges what a conversion would change: a change is intended, is carried over, was accepted by its name, or stops the conversion. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from enum import StrEnum
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from sealcluster.api import ACCEPT_ANNOTATION
+from sealcluster.core.look import Change, Look
+from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, names_a_host, stored
+from sealcluster.render.kubeadm.inputs import ClusterInputs
+from sealcluster.render.kubeadm_changes import Documents, kubelet_changes, pod_changes, stored_changes
+from sealcluster.rules.load_balancer import HAPROXY_MANIFEST
+
+
+class Outcome(StrEnum):
+    """What becomes of a change."""
+
+    INTENDED = "intended"
+    CARRIED_OVER = "carried over"
+    ACCEPTED = "accepted"
+    STOPS = "stops the conversion"
+
+
+class Difference(NamedTuple):
+    """A judged change on one host, or in the cluster's stored configuration."""
+
+    host: str
+    change: Change
+    outcome: Outcome
+    remedy: str = ""
+
+    def __str__(self) -> str:
+        if self.change.obstacle:
+            return f"{self.change.name}: {self.change.obstacle}"
+        return f"the conversion would change {self.change.name} from {self.change.now or 'nothing'} to {self.change.then or 'nothing'}"
+
+
+INTENDED = (
+    "kubeadm/kubernetesVersion",
+    "kubeadm/controlPlaneEndpoint",
+    "kubeadm/clusterName",
+    "kubeadm/*ertificateValidityPeriod",
+    "kubelet/server",
+    "kubelet/imageServiceEndpoint",
+    "kubelet/--image-service-endpoint",
+    "kubelet/--runtime-request-timeout",
+    "containerd/version",
+    "containerd/sandbox_image",
+    "containerd/pinned_images.sandbox",
+    "containerd/max_concurrent_downloads",
+    "containerd/disable_apparmor",
+    "containerd/*oom_score*",
+    "containerd/debug.*",
+    "containerd/containerd.runtimes.runc.runtime_type",
+    "containerd/containerd.runtimes.runc.options.SystemdCgroup",
+)
+"""Patterns of the changes that every conversion may make. The cgroup driver is compared in the kubelet's configuration."""
+
+
+class _Remedy(NamedTuple):
+    """What to do about the changes with these names. The first one that fits counts."""
+
+    patterns: tuple[str, ...]
+    text: str
+    fatal: bool = False
+    """True if the host would not work afterwards, so that the change cannot be accepted."""
+
+
+_STORED = "the ConfigMap kubeadm-config"
+_REMEDIES = (
+    _Remedy(("packages/*",), "remove the package that depends on them", fatal=True),
+    _Remedy(("ports/*",), "point the control plane's name at a control-plane host in /etc/hosts, and stop that program", fatal=True),
+    _Remedy(("names/*",), "undo the adoption, and adopt the cluster again with another spec.endpoint.domain"),
+    _Remedy(("files/*docker.sock",), "remove Docker", fatal=True),
+    _Remedy(("files/*",), "give each registry a folder of its own in certs.d, and remove this one"),
+    _Remedy(
+        ("*/manifest",), f"correct {_STORED}, so that `kubeadm init phase etcd local` and `control-plane all` work with it", fatal=True
+    ),
+    _Remedy(
+        ("etcd/--data-dir", "etcd/mount:*", "kubeadm/etcd.local.dataDir"),
+        f"undo the adoption, set etcd.local.dataDir in {_STORED} to the directory that etcd's static pod has, and adopt the cluster again",
+        fatal=True,
+    ),
+    _Remedy(("etcd/--*",), "undo the adoption, add the flag to spec.kubeadm.cluster.etcd.local.extraArgs, and adopt the cluster again"),
+    _Remedy(("kube-*/--*",), "add the flag to the extraArgs in spec.kubeadm.cluster, with one value for all hosts"),
+    _Remedy(("kube-*/mount:*",), "add the volume to the extraVolumes in spec.kubeadm.cluster"),
+    _Remedy(("kube-proxy/mode",), "set spec.network.proxyMode to the present mode"),
+    _Remedy(("kube-proxy/*",), "set it in spec.kubeadm.kubeProxy"),
+    _Remedy(("kubeadm/networking.*", "kubeadm/certificatesDir"), "undo the adoption, and run `sealcluster adopt` again", fatal=True),
+    _Remedy(("kubeadm/*",), "set it in spec.kubeadm.cluster"),
+    _Remedy(("kube-*", "etcd/*"), "undo this edit of the static pod"),
+    _Remedy(("kubelet/cgroupDriver",), "migrate the kubelets and containerd to the cgroup driver systemd", fatal=True),
+    _Remedy(("*/ExecStart",), "remove ExecStart from the unit's drop-in", fatal=True),
+    _Remedy(("*/env.*",), "move the variable to a drop-in of its own, such as 20-local.conf"),
+    _Remedy(("kubelet/--*config",), "move the file to the path that kubeadm uses, and name that in the kubelet's unit", fatal=True),
+    _Remedy(("kubelet/--*",), "move the flag to KUBELET_EXTRA_ARGS in /etc/default/kubelet, or remove it there"),
+    _Remedy(
+        ("kubelet/*",), "set it for all hosts in spec.kubeadm.kubelet, or for this one as a flag in /etc/default/kubelet and delete it here"
+    ),
+    _Remedy(("containerd/--*", "containerd/config.toml"), "put containerd's settings into a valid /etc/containerd/config.toml"),
+    _Remedy(
+        ("containerd/conf.d/*",), "move the mirror to /etc/containerd/certs.d/REGISTRY/hosts.toml, and delete it in conf.d", fatal=True
+    ),
+    _Remedy(("containerd/registry.mirrors.*",), "copy the mirror to /etc/containerd/certs.d/REGISTRY/hosts.toml"),
+    _Remedy(
+        ("containerd/registry.configs.*.tls.*",), "move it to /etc/containerd/certs.d/REGISTRY/hosts.toml, and delete it in config.toml"
+    ),
+    _Remedy(("containerd/root", "containerd/*snapshotter"), "set criData and criSnapshotter in the host's env", fatal=True),
+    _Remedy(("*",), "copy the setting to /etc/containerd/conf.d/NAME.toml"),
+)
+
+
+class Target(NamedTuple):
+    """What the spec asks of the conversion."""
+
+    inputs: ClusterInputs
+    own_balancer: bool = True
+    """True if each worker gets a load balancer that listens on loopback."""
+    accepted: str = ""
+    """The value of the annotation."""
+
+
+def differences(first: Look, hosts: Mapping[str, Look], target: Target) -> Iterator[Difference]:
+    """Yield all differences of these hosts, and of the documents that `first` has read. Raises FieldError."""
+    then = Documents.of(target.inputs)
+    control_plane = [look for look in hosts.values() if look.is_control_plane and look.documents]
+    for change in stored_changes(first, then):
+        yield judge("", change, target)
+    if names_a_host(target.inputs.endpoint_domain, first):
+        yield judge(
+            "", Change(f"names/{target.inputs.endpoint_domain}", obstacle="every host would point this name of a host elsewhere"), target
+        )
+    for name, look in hosts.items():
+        changes = [*look.changes, *kubelet_changes(look, stored(first, "kubelet"), then), *_surroundings(look, target)]
+        changes += pod_changes(look, control_plane, then) if look in control_plane else ()
+        yield from (judge(name, change, target) for change in changes)
+        for flag, _, value in (flag.partition("=") for flag in look.carried_flags):
+            yield Difference(name, Change(f"kubelet/{flag}", value, value), Outcome.CARRIED_OVER)
+
+
+def _surroundings(look: Look, target: Target) -> Iterator[Change]:
+    """Yield the changes of the host's way to the API, and of what else is in the image's place."""
+    facts, port = look.facts, target.inputs.endpoint_port
+    if facts.kubelet_server not in ("", server := f"https://{target.inputs.endpoint}"):
+        yield Change("kubelet/server", facts.kubelet_server, server)
+    gets_balancer = target.own_balancer and not look.is_control_plane and HAPROXY_MANIFEST not in facts.manifests
+    if gets_balancer and port in facts.listening:
+        yield Change(f"ports/{port}", obstacle="another program listens at the port of the host's load balancer")
+    for path in look.obstacles:
+        yield Change(f"files/{path.lstrip('/')}", obstacle="the image needs its place")
+
+
+def judge(host: str, change: Change, target: Target) -> Difference:
+    """Return the outcome of a change, with its remedy if it stops the conversion."""
+    remedy = next(remedy for remedy in _REMEDIES if _matches(change.name, remedy.patterns))
+    is_renamed = (change.name, change.now) == ("kubeadm/imageRepository", FORMER_REPOSITORY)
+    if is_renamed or _matches(change.name, INTENDED) or (change.asked and not remedy.fatal):
+        return Difference(host, change, Outcome.INTENDED)
+    if remedy.fatal:
+        return Difference(host, change, Outcome.STOPS, remedy.text)
+    accepted = [pattern.strip() for pattern in target.accepted.split(",")]
+    if _matches(change.name, accepted) or _matches(f"{host}={change.name}", accepted):
+        return Difference(host, change, Outcome.ACCEPTED)
+    return Difference(
+        host, change, Outcome.STOPS, f"{remedy.text}; to accept the change, add {change.name} to the annotation {ACCEPT_ANNOTATION}"
+    )
+
+
+def _matches(name: str, patterns: Sequence[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
