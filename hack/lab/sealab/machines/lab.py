@@ -22,6 +22,7 @@ from sealab.machines.rootfs import ensure_rootfs
 from sealab.machines.spec import MachineSpec, checked_name
 from sealab.machines.ssh import make_key, ssh_command, ssh_environment, ssh_options
 from sealab.machines.state import LabState, MachineRecord, load_state, process_start_time, save_state
+from sealab.machines.systems import SYSTEMS
 from sealab.machines.vm_kernel import ensure_kernel
 from sealab.requirements import Report, require_everything
 
@@ -207,8 +208,8 @@ def _add(layout: Layout, state: LabState, specs: Sequence[MachineSpec], report: 
         state.machines[spec.name] = record
         records.append(record)
     save_state(layout, state)
-    for arch in {record.arch for record in records if record.kind == "vm"}:
-        ensure_kernel(report, layout.lab, arch)
+    for arch, suite in {(record.arch, SYSTEMS[record.system].suite) for record in records if record.kind == "vm"}:
+        ensure_kernel(report, layout.lab, arch, suite)
     began = time.monotonic()
     report(f"booting {len(records)} machines")
     with ThreadPoolExecutor(max_workers=4) as pool:

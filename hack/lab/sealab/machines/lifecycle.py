@@ -65,6 +65,7 @@ def record_for(spec: MachineSpec, state: LabState, lower: Path) -> MachineRecord
         cloud_hosts=spec.cloud_hosts,
         kind=spec.kind,
         arch=spec.arch,
+        system=spec.system,
         memory_mib=spec.memory_mib if spec.kind == "vm" else 0,
         lower=str(lower),
     )

@@ -71,8 +71,11 @@ class MachineSpec:
         what = f"describing machine {self.name}"
         if self.system not in SYSTEMS:
             raise LabError(f"{what}: system {self.system!r} is not one of {', '.join(SYSTEMS)}")
-        if self.system != DEFAULT and self.kind == "vm":
-            raise LabError(f"{what}: a virtual machine runs {DEFAULT}")
+        virtual = [name for name, system in SYSTEMS.items() if name == DEFAULT or system.security]
+        if self.kind == "vm" and self.system not in virtual:
+            raise LabError(f"{what}: a virtual machine runs {' or '.join(virtual)}")
+        if self.kind != "vm" and SYSTEMS[self.system].security:
+            raise LabError(f"{what}: {self.system} needs a kernel of its own (kind vm)")
         if self.firewall and self.firewall not in FIREWALLS:
             raise LabError(f"{what}: firewall {self.firewall!r} is not one of {', '.join(FIREWALLS)}")
         having = [name for name, system in SYSTEMS.items() if self.firewall in system.packages]

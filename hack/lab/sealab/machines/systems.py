@@ -12,6 +12,8 @@ class System:
     without: tuple[str, ...] = ()
     scripts: tuple[str, ...] = ()
     """Files in hack/lab/rootfs/systems that run after customize.sh."""
+    security: str = ""
+    """The security module that the kernel of a virtual machine enforces: `apparmor` or `selinux`."""
 
 
 DEFAULT = "debian-12"
@@ -25,6 +27,8 @@ SYSTEMS = {
         scripts=("without-tar.sh",),
     ),
     "debian-13": System("trixie", ("firewalld", "ufw", "network-manager"), scripts=("firewalls-off.sh", "network-manager.sh")),
+    "debian-13-apparmor": System("trixie", ("apparmor",), security="apparmor"),
+    "debian-13-selinux": System("trixie", ("selinux-policy-default", "policycoreutils", "selinux-utils"), security="selinux"),
     # What Ubuntu 26.04 has: sudo and coreutils in Rust, ufw and systemd-resolved.
     "debian-13-rust": System(
         "trixie",

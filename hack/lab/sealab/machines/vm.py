@@ -16,6 +16,7 @@ from sealab.machines.identity import read_host_keys, write_identity
 from sealab.machines.layout import Layout
 from sealab.machines.ssh import ssh_command, ssh_environment
 from sealab.machines.state import MachineRecord
+from sealab.machines.systems import SYSTEMS
 from sealab.machines.vm_kernel import ensure_kernel
 
 BOOT_TIMEOUT = 300.0
@@ -27,6 +28,9 @@ _HARDWARE = {
 }
 """By architecture: qemu's program, processor, and name of the console. Emulating the pointer authentication of newer arm64 processors is slow."""
 
+_SECURITY = {"": "", "apparmor": " security=apparmor", "selinux": " security=selinux enforcing=1"}
+"""Boot options, by security module."""
+
 _UNMASKED = ("systemd-sysctl.service", "systemd-modules-load.service", "systemd-udevd.service", "systemd-udev-trigger.service")
 """Units that the image masks for machines that share the host's kernel. A virtual machine needs them."""
 
@@ -34,7 +38,7 @@ _UNMASKED = ("systemd-sysctl.service", "systemd-modules-load.service", "systemd-
 def create(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) -> None:
     """Creates the disk with a copy of the root file system, the kernel's modules and the machine's identity."""
     lab, root = layout.lab, layout.rootfs(record.name)
-    kernel = ensure_kernel(_silent, lab, record.arch)
+    kernel = ensure_kernel(_silent, lab, record.arch, SYSTEMS[record.system].suite)
     make_disk(layout, record.name, record.disk_bytes)
     root.mkdir()
     run("mount", "-t", "ext4", "-o", "loop,barrier=0,noinit_itable", str(layout.image(record.name)), str(root), lab=lab)
@@ -47,12 +51,15 @@ def create(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network)
     write_identity(layout, record, network.bridge_address(subnet))
     run("ssh-keygen", "-A", "-f", str(root), lab=lab)
     record.host_keys[:] = read_host_keys(root)
+    if SYSTEMS[record.system].security == "selinux":
+        run("chroot", str(root), "setfiles", "-F", "-m", "/etc/selinux/default/contexts/files/file_contexts", "/", lab=lab, timeout=600)
     unmount_disk(layout, record.name)
 
 
 def start(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) -> None:
     """Starts the virtual machine. Returns at once."""
-    kernel = ensure_kernel(_silent, layout.lab, record.arch)
+    system = SYSTEMS[record.system]
+    kernel = ensure_kernel(_silent, layout.lab, record.arch, system.suite)
     tap, home = layout.link(record.index), layout.machine_run(record.name)
     home.mkdir(parents=True, exist_ok=True)
     run("ip", "tuntap", "add", "dev", tap, "mode", "tap", lab=layout.lab)
@@ -63,7 +70,7 @@ def start(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) 
     argv = [*program, "-name", f"{layout.lab}-{record.name}", "-nodefaults", "-display", "none", "-daemonize"]
     argv += ["-accel", os.environ.get("SEALAB_ACCEL", "tcg,thread=multi"), "-cpu", processor, "-smp", "2", "-m", str(record.memory_mib)]
     argv += ["-kernel", str(kernel.image), "-initrd", str(kernel.initramfs)]
-    argv += ["-append", f"console={console} quiet rw net.ifnames=0 mitigations=off {address}"]
+    argv += ["-append", f"console={console} quiet rw net.ifnames=0 mitigations=off {address}{_SECURITY[system.security]}"]
     argv += ["-drive", f"file={layout.image(record.name)},if=virtio,format=raw,cache=unsafe,discard=unmap"]
     argv += ["-netdev", f"tap,id=net,ifname={tap},script=no,downscript=no"]
     argv += ["-device", f"virtio-net-pci,netdev=net,mac={hardware},romfile="]

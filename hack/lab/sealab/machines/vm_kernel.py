@@ -2,6 +2,7 @@
 
 import fcntl
 import hashlib
+import lzma
 import platform
 import shutil
 from dataclasses import dataclass
@@ -32,34 +33,35 @@ class Kernel:
     """Folder that becomes /lib/modules/<release>."""
 
 
-def ensure_kernel(report: Report, lab: str, arch: str = "amd64") -> Kernel:
-    """Returns the virtual machines' kernel. The first call downloads it in about 10 seconds."""
+def ensure_kernel(report: Report, lab: str, arch: str = "amd64", suite: str = SUITE) -> Kernel:
+    """Returns the kernel of this release of Debian. The first call downloads it in about 10 seconds."""
     if platform.machine() != "x86_64":
         raise LabError(f"starting a virtual machine: the lab emulates them only on x86_64, this is {platform.machine()}")
     install_missing(TOOLS[arch], report)
     script = (SOURCES / "vm-init.sh").read_bytes()
-    key = hashlib.sha256(f"{SUITE} {DRIVERS}{' arm64' if arch == 'arm64' else ''}\0".encode() + script).hexdigest()[:16]
+    key = hashlib.sha256(f"{suite} {DRIVERS}{' arm64' if arch == 'arm64' else ''}\0".encode() + script).hexdigest()[:16]
     home = paths.CACHE / "vm" / key
     home.parent.mkdir(parents=True, exist_ok=True)
     with (home.parent / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (home / "first-root").exists():
-            report(f"fetching the virtual machines' kernel for {arch}, once")
-            _fetch(home, script, lab, arch)
+            report(f"fetching the virtual machines' kernel of {suite} for {arch}, once")
+            _fetch(home, script, lab, arch, suite)
     return Kernel(home / "vmlinuz", home / "first-root", next((home / "modules").iterdir()))
 
 
-def _fetch(home: Path, script: bytes, lab: str, arch: str) -> None:
+def _fetch(home: Path, script: bytes, lab: str, arch: str, suite: str) -> None:
     shutil.rmtree(home, ignore_errors=True)
     unpacked = home / "unpacked"
     home.mkdir()
     argv = ["mmdebstrap", f"--architectures={arch}", "--variant=extract", f"--include=linux-image-cloud-{arch},busybox-static"]
-    run("unshare", "--mount", *argv, SUITE, str(unpacked), *mirror_options(), lab=lab, timeout=900)
+    run("unshare", "--mount", *argv, suite, str(unpacked), *mirror_options(), lab=lab, timeout=900)
     next((unpacked / "boot").glob("vmlinuz-*")).rename(home / "vmlinuz")
-    release = next((unpacked / "lib/modules").iterdir()).name
-    run("depmod", "--basedir", str(unpacked), release, lab=lab)
-    (unpacked / "lib/modules").rename(home / "modules")
-    _make_initramfs(home, home / "modules" / release, script, unpacked / "bin/busybox", lab)
+    base = unpacked / "usr" if (unpacked / "usr/lib/modules").exists() else unpacked  # Debian 13 has everything below /usr
+    release = next((base / "lib/modules").iterdir()).name
+    run("depmod", "--basedir", str(base), release, lab=lab)
+    (base / "lib/modules").rename(home / "modules")
+    _make_initramfs(home, home / "modules" / release, script, base / "bin/busybox", lab)
     shutil.rmtree(unpacked)
 
 
@@ -72,8 +74,9 @@ def _make_initramfs(home: Path, modules: Path, script: bytes, busybox: Path, lab
     shutil.copy(busybox, root / "bin/busybox")
     order = _load_order(modules)
     for path in order:
-        shutil.copy(modules / path, root / "modules" / Path(path).name)
-    (root / "modules/order").write_text("\n".join(Path(path).stem for path in order))
+        content = (modules / path).read_bytes()
+        (root / "modules" / f"{_module_name(path)}.ko").write_bytes(lzma.decompress(content) if path.endswith(".xz") else content)
+    (root / "modules/order").write_text("\n".join(map(_module_name, order)))
     archive = home / "first-root.part"
     pack = 'cd "$1" && find . | busybox cpio -o -H newc > "$2"'
     run("sh", "-ec", pack, "pack", str(root), str(archive), lab=lab)
@@ -81,8 +84,12 @@ def _make_initramfs(home: Path, modules: Path, script: bytes, busybox: Path, lab
     archive.rename(home / "first-root")
 
 
+def _module_name(path: str) -> str:
+    return Path(path).name.partition(".")[0]
+
+
 def _load_order(modules: Path) -> list[str]:
-    """Returns the drivers' module files, each after its dependencies."""
+    """Returns the drivers' module files, each after its dependencies. A driver that is built into the kernel has none."""
     needs = {}
     for line in (modules / "modules.dep").read_text().splitlines():
         path, _, others = line.partition(":")
@@ -95,6 +102,7 @@ def _load_order(modules: Path) -> list[str]:
         if path not in order:
             order.append(path)
 
-    for driver in DRIVERS:
-        visit(next(path for path in needs if Path(path).stem == driver))
+    for path in needs:
+        if _module_name(path) in DRIVERS:
+            visit(path)
     return order
