@@ -157,6 +157,10 @@ spec:
                       - message: must be an IPv4 address or a DNS name in lower case; for dual stack, a host also has the
                           field nodeIPv6
                         rule: 'isIP(self) ? ip(self).family() == 4 : self.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$'')'
+                    forwarded:
+                      type: boolean
+                      description: Whether address and port are forwarded to the host, as by a router. The address is then
+                        only for SSH, like a DNS name, and hosts with different ports may share it.
                     nodeIP:
                       maxLength: 64
                       minLength: 1
@@ -165,8 +169,8 @@ spec:
                       - message: must be an IPv4 address, such as 10.0.0.11
                         rule: isIP(self) && ip(self).family() == 4
                       description: 'IPv4 address of the Node, at which the other hosts reach this host. Default: address;
-                        with a DNS name there, the address at which the host was reached first. If it changes for a joined
-                        host, the cluster follows.'
+                        if that is a DNS name or forwarded, the address at which the host was reached first. If it changes
+                        for a joined host, the cluster follows.'
                     nodeIPv6:
                       maxLength: 64
                       minLength: 1
@@ -203,13 +207,13 @@ spec:
                       description: SSH settings that differ from spec.ssh for this host.
                       properties:
                         user:
-                          maxLength: 32
+                          maxLength: 128
                           type: string
                           description: Overrides spec.ssh.user for this host.
                           x-kubernetes-validations:
-                          - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
-                            message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with a
-                              digit'
+                          - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
+                            message: 'must be a login name: letters, digits and ''_'', and after the first character also
+                              ''-'', ''.'' and ''@'''
                         credentialsSecretRef:
                           description: Overrides spec.ssh.credentialsSecretRef for this host.
                           properties:
@@ -287,12 +291,12 @@ spec:
                             user:
                               default: root
                               description: 'Login name on the jump host. Default: root.'
-                              maxLength: 32
+                              maxLength: 128
                               type: string
                               x-kubernetes-validations:
-                              - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
-                                message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with
-                                  a digit'
+                              - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
+                                message: 'must be a login name: letters, digits and ''_'', and after the first character also
+                                  ''-'', ''.'' and ''@'''
                             credentialsSecretRef:
                               description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
                                 Default: the credentials of the host behind it.'
@@ -308,6 +312,55 @@ spec:
                               required:
                               - name
                               type: object
+                            via:
+                              items:
+                                description: SSH jump host. Its host key is verified like those of the hosts.
+                                properties:
+                                  address:
+                                    description: IPv4 address or DNS name of the jump host.
+                                    maxLength: 253
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end
+                                        with a letter or digit
+                                  port:
+                                    default: 22
+                                    description: 'Port of the SSH server on the jump host. Default: 22.'
+                                    maximum: 65535
+                                    minimum: 1
+                                    type: integer
+                                  user:
+                                    default: root
+                                    description: 'Login name on the jump host. Default: root.'
+                                    maxLength: 128
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
+                                      message: 'must be a login name: letters, digits and ''_'', and after the first character
+                                        also ''-'', ''.'' and ''@'''
+                                  credentialsSecretRef:
+                                    description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
+                                      Default: the credentials of the host behind it.'
+                                    properties:
+                                      name:
+                                        description: Name of the Secret, in the namespace of the SealCluster.
+                                        maxLength: 253
+                                        type: string
+                                        x-kubernetes-validations:
+                                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                          message: must consist of lower-case letters, digits, '-' and '.', and begin and
+                                            end with a letter or digit
+                                    required:
+                                    - name
+                                    type: object
+                                required:
+                                - address
+                                type: object
+                              maxItems: 7
+                              type: array
+                              description: 'Jump hosts through which this one is reached, in the order of ssh''s ProxyJump:
+                                SealCluster connects to the first one directly.'
                           required:
                           - address
                           type: object
@@ -384,11 +437,12 @@ spec:
                   user:
                     default: root
                     description: 'Login name on the hosts. Default: root.'
-                    maxLength: 32
+                    maxLength: 128
                     type: string
                     x-kubernetes-validations:
-                    - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
-                      message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with a digit'
+                    - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
+                      message: 'must be a login name: letters, digits and ''_'', and after the first character also ''-'',
+                        ''.'' and ''@'''
                   port:
                     default: 22
                     description: 'Port of the SSH servers on the hosts. Default: 22.'
@@ -484,11 +538,12 @@ spec:
                       user:
                         default: root
                         description: 'Login name on the jump host. Default: root.'
-                        maxLength: 32
+                        maxLength: 128
                         type: string
                         x-kubernetes-validations:
-                        - rule: self.matches("^[a-zA-Z_][-a-zA-Z0-9_.]*\\$?$")
-                          message: 'must be a login name: letters, digits, ''-'', ''_'' and ''.'', not beginning with a digit'
+                        - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
+                          message: 'must be a login name: letters, digits and ''_'', and after the first character also ''-'',
+                            ''.'' and ''@'''
                       credentialsSecretRef:
                         description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
                           Default: the credentials of the host behind it.'
@@ -504,6 +559,55 @@ spec:
                         required:
                         - name
                         type: object
+                      via:
+                        items:
+                          description: SSH jump host. Its host key is verified like those of the hosts.
+                          properties:
+                            address:
+                              description: IPv4 address or DNS name of the jump host.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                            port:
+                              default: 22
+                              description: 'Port of the SSH server on the jump host. Default: 22.'
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            user:
+                              default: root
+                              description: 'Login name on the jump host. Default: root.'
+                              maxLength: 128
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
+                                message: 'must be a login name: letters, digits and ''_'', and after the first character also
+                                  ''-'', ''.'' and ''@'''
+                            credentialsSecretRef:
+                              description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
+                                Default: the credentials of the host behind it.'
+                              properties:
+                                name:
+                                  description: Name of the Secret, in the namespace of the SealCluster.
+                                  maxLength: 253
+                                  type: string
+                                  x-kubernetes-validations:
+                                  - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                    message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
+                                      a letter or digit
+                              required:
+                              - name
+                              type: object
+                          required:
+                          - address
+                          type: object
+                        maxItems: 7
+                        type: array
+                        description: 'Jump hosts through which this one is reached, in the order of ssh''s ProxyJump: SealCluster
+                          connects to the first one directly.'
                     required:
                     - address
                     type: object

@@ -86,7 +86,7 @@ class WireHosts:
 class WireHost:
     """`HostPort` of a finished host. Any attempt to change it is an error of the benchmark."""
 
-    bastion_key = ""
+    bastion_keys = ()
 
     def __init__(self, wire: Wire, name: str, key: str) -> None:
         self._wire, self._name, self.host_key = wire, name, key

@@ -25,6 +25,7 @@ from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.workload import KubeWorkloads
 from sealcluster.pki.adapter import Certificates
 from sealcluster.render.kubeconfig import admin_kubeconfig
+from sealcluster.ssh.settings import SshSettings
 
 OWN_CERTIFICATE_SECONDS = 7 * 86400
 _TOKEN_ALPHABET = string.ascii_lowercase + string.digits
@@ -65,12 +66,14 @@ class Adapters:
     """Hosts and domain suffixes that are reached without the proxy."""
     mirror: Mirror = field(default_factory=Mirror.from_environment)
     """Replacements for the sources of built-in images."""
+    ssh_config: Path | None = None
+    """The user's OpenSSH configuration (CLI)."""
     clock: SystemClock = field(default_factory=SystemClock)
 
     def __post_init__(self) -> None:
-        self.hosts = SshHosts()
+        self.hosts = SshHosts(SshSettings(user_config=self.ssh_config))
         self.certs = Certificates(self.clock.now, admin_kubeconfig)
-        self.workloads = KubeWorkloads(self._kubeconfig, self.clock)
+        self.workloads = KubeWorkloads(self._kubeconfig, self.clock, open_tunnel=self.hosts.tunnel)
         self.backups = S3Backups(
             trusted=self.archives is None, plain_http=self.insecure_registries, proxy=self.proxy, no_proxy=self.no_proxy
         )
@@ -115,8 +118,8 @@ class Adapters:
 
     async def close(self) -> None:
         """Close connections and sessions."""
-        await self.hosts.close()
         await self.workloads.close()
+        await self.hosts.close()
         await self.images.close()
 
 

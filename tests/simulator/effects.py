@@ -147,8 +147,8 @@ class _CountedHost:
         return self._inner.host_key
 
     @property
-    def bastion_key(self) -> str:
-        return self._inner.bastion_key
+    def bastion_keys(self) -> tuple[str, ...]:
+        return self._inner.bastion_keys
 
     async def facts(self, query: FactsQuery) -> HostFacts:
         return await self._effects.read(lambda: self._inner.facts(query))

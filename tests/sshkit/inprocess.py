@@ -50,6 +50,8 @@ class Server:
     authorized: str = ""
     noise: bytes = b""
     """Printed before every command, as a shell start-up file would."""
+    forced: str = ""
+    """Run instead of every command without a terminal, as by `command=` in authorized_keys."""
     flood: bool = False
     """Print endless output instead of running the command."""
     host_certificate: bytes | None = None
@@ -121,7 +123,7 @@ class Server:
                 process.exit(await self._on_terminal(process, env))
                 return
             child = await asyncio.create_subprocess_shell(
-                process.command or "",
+                self.forced or process.command or "",
                 stdin=asyncio.subprocess.PIPE,
                 stdout=asyncio.subprocess.PIPE,
                 stderr=asyncio.subprocess.PIPE,

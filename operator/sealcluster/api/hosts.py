@@ -68,9 +68,13 @@ class Host(ApiModel):
     address: SSHAddress
     """IPv4 address or DNS name at which SealCluster reaches the host over SSH. A bastion resolves the name if there is one."""
 
+    forwarded: Flag | None = None
+    """Whether address and port are forwarded to the host, as by a router. The address is then only for SSH, like a DNS name, and
+    hosts with different ports may share it."""
+
     node_ip: IPv4 | None = Field(default=None)
-    """IPv4 address of the Node, at which the other hosts reach this host. Default: address; with a DNS name there, the address at which the
-    host was reached first. If it changes for a joined host, the cluster follows."""
+    """IPv4 address of the Node, at which the other hosts reach this host. Default: address; if that is a DNS name or forwarded, the address
+    at which the host was reached first. If it changes for a joined host, the cluster follows."""
 
     node_ipv6: IPv6 | None = Field(default=None)
     """IPv6 address of the Node, with dual stack. Default: a permanent one of the interface that has nodeIP."""
@@ -115,6 +119,11 @@ class Host(ApiModel):
     def by_name(self) -> bool:
         """True if `address` is a DNS name."""
         return not self.address.rpartition(".")[2].isdigit()
+
+    @property
+    def only_for_ssh(self) -> bool:
+        """True if `address` is not an address of the host itself."""
+        return self.by_name or bool(self.forwarded)
 
     @property
     def internal_ip(self) -> str:

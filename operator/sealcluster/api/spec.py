@@ -15,7 +15,7 @@ from sealcluster.api.network import Endpoint, Network, Registry
 from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, Env, Flag, unique, unique_by
-from sealcluster.api.ssh import SSHSettings, effective_ssh
+from sealcluster.api.ssh import SSHSettings, effective_ssh, jump_hosts
 
 _CONTROL_PLANE = "('control-plane' in h.roles || 'master' in h.roles)"
 """CEL that is true for a control-plane host `h`. The API server sees roles as they were typed."""
@@ -167,7 +167,7 @@ class SealClusterSpec(ApiModel):
             if ssh is not None:
                 secrets.append(ssh.credentials_secret_ref)
                 secrets.append(ssh.host_keys.known_hosts_secret_ref if ssh.host_keys else None)
-                secrets.append(ssh.bastion.credentials_secret_ref if ssh.bastion else None)
+                secrets += [jump.credentials_secret_ref for jump in jump_hosts(ssh.bastion)]
         if self.etcd.backup is not None:
             secrets += [self.etcd.backup.credentials_secret_ref, self.etcd.backup.ca_secret_ref]
         found = [("Secret", str(secret.name)) for secret in secrets if secret is not None]

@@ -3,17 +3,22 @@
 from enum import StrEnum
 from typing import Annotated
 
+from pydantic import Field
+
 from sealcluster.api.base import ApiModel
 from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.scalars import DnsName, Port
 
+MAX_JUMPS = 8
+"""Most jump hosts on the way to one host."""
+
 UserName = Annotated[
     str,
     matching(
-        r"^[a-zA-Z_][-a-zA-Z0-9_.]*\$?$",
-        "must be a login name: letters, digits, '-', '_' and '.', not beginning with a digit",
-        max_length=32,
+        r"^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\$?$",
+        "must be a login name: letters, digits and '_', and after the first character also '-', '.' and '@'",
+        max_length=128,
     ),
 ]
 """Login name on a host."""
@@ -54,7 +59,7 @@ class Become(ApiModel):
     If sudo asks for a password, SealCluster uses the key become-password of the credentials Secret, or else its key password."""
 
 
-class Bastion(ApiModel):
+class JumpHost(ApiModel):
     """SSH jump host. Its host key is verified like those of the hosts."""
 
     address: DnsName
@@ -69,6 +74,18 @@ class Bastion(ApiModel):
     credentials_secret_ref: SecretRef | None = None
     """Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef. Default: the credentials of the
     host behind it."""
+
+
+class Bastion(JumpHost):
+    """SSH jump host that connects to the hosts. Its host key is verified like those of the hosts."""
+
+    via: Annotated[tuple[JumpHost, ...], Field(max_length=MAX_JUMPS - 1)] | None = None
+    """Jump hosts through which this one is reached, in the order of ssh's ProxyJump: SealCluster connects to the first one directly."""
+
+
+def jump_hosts(bastion: Bastion | None) -> tuple[JumpHost, ...]:
+    """Returns all jump hosts on the way to a host, in the order in which they are passed."""
+    return () if bastion is None else (*(bastion.via or ()), bastion)
 
 
 class SSHSettings(ApiModel):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
+import socket
 import time
 import urllib.request
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
@@ -47,6 +48,7 @@ class Environment:
 
     def connect(self, root: Path, settings: Settings) -> Connections:
         """Returns the adapters for hosts and registries. Image content goes to `.store` in the state directory `root`."""
+        from sealcluster.ssh.user_config import user_file  # noqa: PLC0415 - only commands that use hosts need it
         from sealcluster.wiring import Adapters  # noqa: PLC0415 - half of the start-up time; only commands that use hosts need it
 
         mirror, proxy, no_proxy = network_settings(settings)
@@ -59,6 +61,7 @@ class Environment:
                 proxy=proxy,
                 no_proxy=no_proxy,
                 mirror=mirror,
+                ssh_config=user_file() if user_file().is_file() else None,
             )
         )
 
@@ -118,6 +121,10 @@ class Connections:
     def shell(self, target: HostTarget) -> Shell:
         """Returns a host on which to run commands."""
         return self._adapters.hosts.ssh_host(target)
+
+    async def tunnel(self, target: HostTarget, address: str, port: int) -> socket.socket:
+        """Returns a connection from the host to this address. Raises ConnectionRefusedError if nothing answers there, and SealError."""
+        return await self._adapters.hosts.tunnel(target, address, port)
 
 
 def network_settings(settings: Settings) -> tuple[Mirror, str, tuple[str, ...]]:

@@ -20,7 +20,8 @@ from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.credentials import secret_name
 from sealcluster.cli.input.manifests import read_manifests, usable, validated
 from sealcluster.cli.input.request import Request, with_credentials
-from sealcluster.cli.input.ssh_names import targets
+from sealcluster.cli.input.ssh_keys import ConfiguredKeys, refer_to_keys
+from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.inspect import observe
 from sealcluster.cli.options import ClusterOptions, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import converge_annotated, with_generation
@@ -110,17 +111,26 @@ def _source(context: Context, options: ClusterOptions, file: Path | None, login:
         raise refusal(why="--from-host takes one address", remedy="name one control-plane host that answers")
     manifests = read_manifests(file) if file is not None else None
     cluster = manifests.cluster if manifests else Records(context.common.root, options.name).applied_if_readable()
-    host = next((h for h in cluster.spec.hosts if h.address == named[0].address), None) if cluster else None
+    host = _named_host(cluster.spec, named[0]) if cluster else None
     if file is not None and host is None:
         raise refusal(why=f"{file} has no host with the address {named[0].address}", remedy="name one of its control-plane hosts")
-    described = host is not None
+    described, keys = host is not None, ConfiguredKeys(named[0].identity)
     if cluster is None or host is None:
         document = build(options, None)
         document["spec"] = {"adopt": True, "hosts": document["spec"]["hosts"], "ssh": document["spec"]["ssh"]}
+        keys = refer_to_keys(document["spec"], options, login, new=True)
         cluster = validated(document)
         host = cluster.spec.hosts[0]
-    request = Request(usable(cluster), manifests.referenced if manifests else {}, login, registries, key=named[0].key)
+    request = Request(usable(cluster), manifests.referenced if manifests else {}, login, registries, keys=keys)
     return _Source(with_credentials(Records(context.common.root, cluster.name), request), host, described)
+
+
+def _named_host(spec: SealClusterSpec, named: Target) -> Host | None:
+    """Returns the host with this address. The port decides between several."""
+    hosts = [host for host in spec.hosts if host.address == named.address]
+    if len(hosts) > 1:
+        hosts = [host for host in hosts if (host.port or spec.ssh.port) == (named.port or spec.ssh.port)]
+    return next(iter(hosts), None)
 
 
 async def _read(context: Context, source: _Source) -> _Found:

@@ -36,6 +36,7 @@ GROUPS = {
         "list": "List the clusters.",
         "ui": "Show all clusters in a browser.",
         "kubeconfig": "Print the admin kubeconfig of a cluster.",
+        "proxy": "Let kubectl reach a cluster through SSH.",
         "exec": "Run a command as root on the hosts.",
     },
     "Renew keys": {

@@ -19,7 +19,7 @@ from sealcluster.ssh.redact import MASK, Redactor
 _FREE_TEXT = frozenset({"env", "data", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader"})
 _DERIVED = frozenset({"clean", "clean_env", "clusterfile"})
 """Fields of the records that repeat free text in another spelling, among ordinary values."""
-_NO_SECRETS = ("username", "known_hosts", "ssh-agent")
+_NO_SECRETS = ("username", "known_hosts", "ssh-agent", "ssh-identity")
 """Keys of a credentials Secret."""
 _OWN_ANNOTATIONS = "sealcluster.io/"
 _LOGIN_IN_URL = re.compile(r"(?<=://)([^/\s]+)(?=@)")

@@ -137,7 +137,7 @@ class ClusterOptions:
     install_packages: Annotated[
         bool, typer.Option("--install-packages", help="Install packages that new hosts lack. Upgrades nothing.")
     ] = False
-    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host.")] = None
+    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host, or a chain with commas.")] = None
     network: Annotated[
         Network | None,
         typer.Option(

@@ -106,8 +106,9 @@ class HostView:
 
     @property
     def api_address(self) -> str:
-        """Address at which clients outside the cluster reach the host's API server. A DNS name is only for SSH."""
-        return self.address if self.address.rpartition(".")[2].isdigit() else self.node_ip
+        """Address at which clients outside the cluster reach the host's API server. A DNS name and a forwarded address are only for SSH."""
+        forwarded = self.spec is not None and self.spec.forwarded
+        return self.address if self.address.rpartition(".")[2].isdigit() and not forwarded else self.node_ip
 
     @property
     def node_ip(self) -> str:
@@ -143,7 +144,7 @@ class HostView:
 
     @property
     def _given_ip(self) -> str:
-        return "" if self.spec is None else self.spec.node_ip or ("" if self.spec.by_name else self.spec.address)
+        return "" if self.spec is None else self.spec.node_ip or ("" if self.spec.only_for_ssh else self.spec.address)
 
     @property
     def _member(self) -> bool:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
 from sealcluster.api import BecomeMethod, Host, SealClusterSpec, SSHSettings
 from sealcluster.api import HostKeyPolicy as Policy
-from sealcluster.api.ssh import effective_ssh
+from sealcluster.api.ssh import effective_ssh, jump_hosts
 from sealcluster.core.errors import HostKeyMismatch, SealError, TransientError
 from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy, HostTarget, Management
 from sealcluster.core.state import FirstKey, InventoryEntry, StateRecord
@@ -118,14 +118,17 @@ class FirstHostKeys:
         where = _place(address, port)
         return self._state().bastion_keys.get(where) or self._bastions.get(where)
 
-    def learn(self, target: HostTarget, host_key: str, bastion_key: str, *, claimed: bool) -> None:
-        """Remember the keys that a host and its bastion showed, if this was their first use. An empty key means that there was no connection."""
+    def learn(self, target: HostTarget, host_key: str, bastion_keys: Sequence[str], *, claimed: bool) -> None:
+        """Remember the keys that a host and its jump hosts showed, if this was their first use. An empty key means that there was no connection."""
         first = not claimed and target.keys.trust_on_first_use and self.host(target.name, target.address, target.port) is None
         if first and host_key:
             self._hosts[target.name] = FirstKey(target.address, target.port, host_key)
         jump = target.bastion
-        if jump is not None and bastion_key and jump.keys.trust_on_first_use and self.bastion(jump.address, jump.port) is None:
-            self._bastions[_place(jump.address, jump.port)] = bastion_key
+        for key in bastion_keys:
+            assert jump is not None
+            if key and jump.keys.trust_on_first_use and self.bastion(jump.address, jump.port) is None:
+                self._bastions[_place(jump.address, jump.port)] = key
+            jump = jump.bastion
 
     def recorded(self, state: StateRecord, spec: SealClusterSpec) -> StateRecord:
         """The state record with the new keys, without those of hosts that left the spec. Recorded keys are never replaced."""
@@ -149,8 +152,8 @@ def ssh_secrets(spec: SealClusterSpec, state: StateRecord) -> frozenset[str]:
     """Names of the Secrets that are needed to reach the hosts of the spec and of the inventory."""
     names = {entry.credentials_secret for entry in state.inventory.values()}
     for ssh in (spec.ssh, *(effective_ssh(spec.ssh, host.ssh, host.port) for host in spec.hosts if host.ssh is not None)):
-        bastion = ssh.bastion.credentials_secret_ref if ssh.bastion is not None else None
-        references = (ssh.credentials_secret_ref, ssh.host_keys.known_hosts_secret_ref, bastion)
+        jumps = (jump.credentials_secret_ref for jump in jump_hosts(ssh.bastion))
+        references = (ssh.credentials_secret_ref, ssh.host_keys.known_hosts_secret_ref, *jumps)
         names |= {str(reference.name) for reference in references if reference is not None}
     return frozenset(names - {""})
 
@@ -166,8 +169,8 @@ def remedy_for_swap(error: SealError, state: StateRecord, host: Host | None) -> 
 
 
 def _bastions(spec: SealClusterSpec) -> Iterable[str]:
-    for jump in (spec.ssh.bastion, *(h.ssh.bastion for h in spec.hosts if h.ssh is not None)):
-        if jump is not None:
+    for bastion in (spec.ssh.bastion, *(h.ssh.bastion for h in spec.hosts if h.ssh is not None)):
+        for jump in jump_hosts(bastion):
             yield _place(str(jump.address), int(jump.port))
 
 
@@ -217,12 +220,13 @@ async def _keys(settings: SSHSettings, management: SecretReader, pinned: str | N
 
 
 async def _bastion(settings: SSHSettings, management: SecretReader, hosts_own: Credentials, seen: FirstHostKeys) -> Bastion | None:
-    if settings.bastion is None:
-        return None
-    jump = settings.bastion
-    credentials = hosts_own
-    if jump.credentials_secret_ref is not None:
-        credentials = await management.credentials(str(jump.credentials_secret_ref.name))
-    credentials = replace(credentials, user=str(jump.user), become=False)
-    address, port = str(jump.address), int(jump.port)
-    return Bastion(address, port, credentials, await _keys(settings, management, seen.bastion(address, port)))
+    """The jump host next to the host, which refers to the one before it."""
+    reached = None
+    for jump in jump_hosts(settings.bastion):
+        credentials = hosts_own
+        if jump.credentials_secret_ref is not None:
+            credentials = await management.credentials(str(jump.credentials_secret_ref.name))
+        credentials = replace(credentials, user=str(jump.user), become=False)
+        address, port = str(jump.address), int(jump.port)
+        reached = Bastion(address, port, credentials, await _keys(settings, management, seen.bastion(address, port)), reached)
+    return reached

@@ -42,7 +42,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         ports=ports,
         preflight=checked,
         needs=Needs() if touched else needs_of(tuple(image for images in known.images.values() for image in images)) - USUAL,
-        ssh_address=host.spec is not None and host.spec.by_name,
+        ssh_address=host.spec is not None and host.spec.only_for_ssh,
         reboot=known.desired.spec.rollout.reboot is Reboot.IF_REQUIRED,
     )
 

@@ -14,14 +14,14 @@ from sealcluster.core.observed_cluster import is_pod_network
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
-from sealcluster.core.ports import PKI, ApiServer, Workload
+from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay, Workload
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
-from sealcluster.engine.connections import SecretCache
+from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
 from sealcluster.engine.network_monitor import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
@@ -62,12 +62,14 @@ class Knowledge:
     retried_at: float | None = None
     """See `ObservedCluster`."""
     secrets: SecretCache = field(init=False)
+    first_keys: FirstHostKeys = field(init=False)
     backup_store: BackupStore = field(init=False)
     _hosts: tuple[int, dict[str, Host]] = (0, {})
     """The spec's hosts by name, and the identity of the spec that they are of."""
 
     def __post_init__(self) -> None:
         self.secrets = SecretCache(self.ports.management)
+        self.first_keys = FirstHostKeys(lambda: self.state)
         self.backup_store = BackupStore(self.ports.backups, self.secrets)
 
     def host_spec(self, name: str) -> Host | None:
@@ -101,12 +103,24 @@ class Knowledge:
         foreign = foreign_members(view)
         claimed = (h for h in view.hosts.values() if h.entry is not None and h.was_control_plane)
         hosts = [h for h in (claimed if on_record else view.joined_control_plane) if h.name not in foreign]
-        endpoints = [ApiServer(h.name, h.api_address, port) for h in hosts]
+        endpoints = [ApiServer(h.name, h.api_address, port, self._ssh_way(h, h.node_ip)) for h in hosts]
         address = self.desired.spec.endpoint.address
-        if address and any(h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active" for h in hosts):
-            endpoints.append(ApiServer("", str(address), port))
+        serving = next((h for h in hosts if h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active"), None)
+        if address and serving is not None:
+            endpoints.append(ApiServer("", str(address), port, self._ssh_way(serving, str(address))))
         assert self.pki is not None
         return self.ports.workloads.open(f"{self.desired.namespace}/{self.desired.name}", endpoints, view.server_name, self.pki)
+
+    def _ssh_way(self, host: HostView, address: str) -> SshWay | None:
+        """The way to this address through the host. There is none while SSH fails: only observations try again, with their pauses."""
+        observation = self.observations.get(host.name)
+        if observation is not None and observation.error is not None:
+            return None
+
+        async def reach() -> HostTarget:
+            return await target(self.desired, self.secrets, host.spec, host.entry, self.first_keys)
+
+        return SshWay(reach, address)
 
     def network_verdict(self) -> NetworkVerdict:
         """Return whether the network works on the hosts that are at work now."""

@@ -18,7 +18,7 @@ from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
-from sealcluster.engine.connections import FirstHostKeys, remedy_for_swap, ssh_secrets, target
+from sealcluster.engine.connections import remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.observations import Observation
@@ -37,7 +37,6 @@ class Observer(Knowledge):
     stale: set[str] = field(default_factory=set)
     """Hosts to observe again at the end of this pass, because their last observation is out of date."""
     connections: dict[str, HostPort] = field(default_factory=dict)
-    first_keys: FirstHostKeys = field(init=False)
     _probes: ClusterProbes = field(init=False)
     _observe_nodes: Coalesced = field(init=False)
     _started: int = 0
@@ -46,7 +45,6 @@ class Observer(Knowledge):
     def __post_init__(self) -> None:
         super().__post_init__()
         self._probes = ClusterProbes(self)
-        self.first_keys = FirstHostKeys(lambda: self.state)
         self._observe_nodes = Coalesced(self._observe_cluster)
 
     def reset_backoff(self) -> None:
@@ -197,7 +195,7 @@ class Observer(Knowledge):
             if reach is not None and connection is not None:
                 if connection.host_key:
                     observation.host_key, observation.host_key_from = connection.host_key, (reach.address, reach.port)
-                self.first_keys.learn(reach, connection.host_key, connection.bastion_key, claimed=entry is not None)
+                self.first_keys.learn(reach, connection.host_key, connection.bastion_keys, claimed=entry is not None)
         if number < observation.finished:
             return  # an observation that began later was faster
         observation.finished = number

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager
@@ -23,6 +24,7 @@ from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.pool import Pool
 from sealcluster.ssh.redact import decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
+from sealcluster.ssh.tunnel import open_tunnel
 
 FACTS_TIMEOUT = 45.0
 FACTS_LIMIT = 4 << 20
@@ -48,9 +50,9 @@ class SshHost:
         return self._connection.host_key
 
     @property
-    def bastion_key(self) -> str:
-        """Host key of the bastion; empty without a bastion."""
-        return self._connection.bastion_key
+    def bastion_keys(self) -> tuple[str, ...]:
+        """Host keys of the jump hosts, beginning with the one next to the host."""
+        return self._connection.bastion_keys
 
     @property
     def commands(self) -> int:
@@ -152,6 +154,10 @@ class SshHosts:
     def ssh_host(self, target: HostTarget) -> SshHost:
         """The same host with the features that only the CLI uses, such as user commands."""
         return SshHost(target.name, self._pool.connection(target), self._layout, self._timeouts)
+
+    async def tunnel(self, target: HostTarget, address: str, port: int) -> socket.socket:
+        """A connection from the host to this address, see `ssh.tunnel.open_tunnel`."""
+        return await open_tunnel(self._pool.connection(target).link, address, port)
 
     @property
     def counters(self) -> SshCounters:

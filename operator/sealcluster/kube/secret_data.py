@@ -11,12 +11,15 @@ from typing import Any
 from sealcluster.api.conditions import Reason
 from sealcluster.core import user_text
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.identity import Identity
 from sealcluster.core.ports import Credentials
 
 CREDENTIAL_KEYS = ("username", "password", "ssh-privatekey", "passphrase", "ssh-certificate", "become-password")
 """The keys of `kubernetes.io/basic-auth` and `kubernetes.io/ssh-auth`, plus three of our own."""
 AGENT = "ssh-agent"
 """Key with which the command line notes that the user's ssh-agent has keys for the hosts. The operator ignores it."""
+IDENTITY = "ssh-identity"
+"""Key with which the command line notes the user's key files (`core.identity.Identity`). The operator ignores it."""
 DOCKER_CONFIG_KEY = ".dockerconfigjson"
 
 
@@ -49,14 +52,16 @@ def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:
         raise missing(source, f"its key {key!r} is not UTF-8 text", "store UTF-8 text in it") from error
 
 
-def credentials(data: Mapping[str, bytes], source: str, version: str, agent: str = "") -> Credentials:
+def credentials(data: Mapping[str, bytes], source: str, version: str, agent: str | None = None) -> Credentials:
     """Parse SSH credentials. A byte order mark, and a line break after a name or password, are removed.
 
-    Without `become-password`, sudo gets `password`. `agent`: socket of the user's ssh-agent.
+    Without `become-password`, sudo gets `password`. `agent`: $SSH_AUTH_SOCK of the command line. The operator passes None: it
+    uses nothing of its own machine.
     """
     found = {key: user_text.plain(text_of(data, key, source)) for key in CREDENTIAL_KEYS if data.get(key)}
     value = {key: text if key.startswith("ssh-") else text.rstrip("\r\n") for key, text in found.items()}
-    agent = agent if data.get(AGENT) else ""
+    identity = identity_in(data, source) if agent is not None else Identity()
+    agent = identity.socket(agent or "") if data.get(AGENT) else ""
     if not value.get("password") and not value.get("ssh-privatekey") and not agent:
         if data.get(AGENT):
             raise missing(source, "its key is in ssh-agent, and none runs", "start ssh-agent and add the key, or pass --key FILE")
@@ -70,9 +75,18 @@ def credentials(data: Mapping[str, bytes], source: str, version: str, agent: str
         passphrase=value.get("passphrase"),
         certificate=value.get("ssh-certificate"),
         agent=agent,
+        identity=identity,
         become_password=value.get("become-password") or value.get("password"),
         version=version,
     )
+
+
+def identity_in(data: Mapping[str, bytes], source: str) -> Identity:
+    """The user's key files that the command line has noted in a Secret."""
+    try:
+        return Identity.loads(data[IDENTITY].decode()) if IDENTITY in data else Identity()
+    except ValueError as error:
+        raise missing(source, f"its key {IDENTITY!r} is damaged", "pass --key FILE again") from error
 
 
 def registry_auths(configs: Iterable[tuple[str, Mapping[str, bytes]]]) -> dict[str, tuple[str, str]]:

@@ -25,6 +25,7 @@ from kubernetes.aio.config import ConfigException, load_incluster_config, load_k
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.kube.errors import Answer, Unavailable
+from sealcluster.kube.routes import Route, RoutingConnector
 
 USER_AGENT = "sealcluster"
 ANSWER_LIMIT = 32 << 20
@@ -45,6 +46,17 @@ class ClientIdentity:
     proxy: str | None
 
 
+class _Rest(RESTClientObject):
+    """The library's REST layer with our connection pool."""
+
+    def __init__(self, configuration: Any) -> None:
+        super().__init__(configuration)
+        self.routes: dict[tuple[str, int], Route] = {}
+
+    def _create_connector(self) -> aiohttp.TCPConnector:
+        return RoutingConnector(self.routes, limit=self.maxsize, ssl=self.ssl_context)
+
+
 class Transport:
     """A connection pool with one client identity. URLs may name any server that accepts this identity.
 
@@ -58,7 +70,9 @@ class Transport:
         # Otherwise the library reads the environment and ~/.netrc for each request, in a thread.
         configuration.client_session_kwargs = {**session, "middlewares": (_refuse_redirects,), "trust_env": False}
         configuration.disable_strict_ssl_verification = True  # as kubectl: Python 3.13 refuses authorities without keyUsage
-        self._rest: Any = RESTClientObject(configuration)
+        self._rest: Any = _Rest(configuration)
+        self.routes: dict[tuple[str, int], Route] = self._rest.routes
+        """Servers that can also be reached through a tunnel, by address and port."""
         self._free_connections = asyncio.Semaphore(configuration.connection_pool_maxsize)
         self._closed = False
         self._token = ""
@@ -75,7 +89,7 @@ class Transport:
 
     @classmethod
     async def from_text(cls, text: str) -> Transport:
-        """Use the current context of this kubeconfig. Ignores HTTP proxies in the environment, because we reach the cluster's hosts directly.
+        """Use the current context of this kubeconfig. Ignores HTTP proxies in the environment, because they are not the way to a cluster's hosts.
 
         Its keys are on disk only while they are loaded.
         """

@@ -1,7 +1,7 @@
 """The APIs of the clusters that we build (`core.ports.Workloads`, `core.ports.Workload`).
 
 `KubeWorkloads` keeps one connection pool per cluster and closes it when idle. `KubeWorkload` sends each request to the first control-plane
-host that answers.
+host that answers, directly or else through SSH.
 """
 
 from __future__ import annotations
@@ -10,16 +10,18 @@ import asyncio
 import hashlib
 import logging
 import re
+import socket
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TypeVar
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
-from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods
+from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.dns import DnsPlacement, move_pod
@@ -29,6 +31,7 @@ from sealcluster.kube.network import network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
 from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DAEMON_SETS, DEPLOYMENTS, NODES, SECRETS
 from sealcluster.kube.role_bindings import kubeadm_bindings
+from sealcluster.kube.routes import Route
 from sealcluster.kube.serving_requests import SIGNER, decision, undecided
 from sealcluster.kube.transport import Transport
 
@@ -57,13 +60,16 @@ class _Pool:
 
 
 Session = Callable[[], Awaitable[tuple[Transport, _Pool]]]
+OpenTunnel = Callable[[HostTarget, str, int], Awaitable[socket.socket]]
+"""(host, address, port) -> a connection from the host to the address. It raises what `routes.Route.tunnel` may raise."""
 
 
 class KubeWorkload:
     """The API of one cluster. `session` returns its connections, which open at first use and belong to `KubeWorkloads`."""
 
-    def __init__(self, session: Session, endpoints: Sequence[ApiServer], clock: Clock) -> None:
+    def __init__(self, session: Session, endpoints: Sequence[ApiServer], clock: Clock, open_tunnel: OpenTunnel | None = None) -> None:
         self._session = session
+        self._open_tunnel = open_tunnel
         self._endpoints = tuple(endpoints)
         self._clock = clock
 
@@ -71,7 +77,7 @@ class KubeWorkload:
         """Nodes and readiness of the control plane. Never raises: if the API is down, `reachable` is False."""
         try:
             ready = await self._probe()
-            return await self._call(self._read_facts(ready)) if ready else ClusterFacts()
+            return await self._call(self._read_facts(ready)) if ready else ClusterFacts(error=await self._obstacle())
         except TransientError as error:
             log.info("observing the cluster: %s", error)
         except SealError as error:  # the API refuses: right after `kubeadm init` its roles do not exist yet
@@ -237,9 +243,40 @@ class KubeWorkload:
                 return False
             return True
 
+        tunnelled = self._offer_tunnels(transport)
         answers = await asyncio.gather(*(one(endpoint) for endpoint in self._endpoints))
+        if not all(answers) and self._offer_tunnels(transport) > tunnelled:  # the control plane's own address has a tunnel only now
+            answers = await asyncio.gather(*(one(endpoint) for endpoint in self._endpoints))
         pool.healthy = frozenset(endpoint.host for endpoint, up in zip(self._endpoints, answers, strict=True) if up)
         return pool.healthy
+
+    def _offer_tunnels(self, transport: Transport) -> int:
+        """Give the connection pool the current tunnel of each API server, and return their number.
+
+        The control plane's own address only gets one where hosts need theirs. Elsewhere it must prove that clients outside reach it.
+        """
+        if self._open_tunnel is None:
+            return 0
+        routes = {e: transport.routes.setdefault((e.address, e.port), Route()) for e in self._endpoints}
+        needed = any(route.tunnelled for endpoint, route in routes.items() if endpoint.host)
+        for endpoint, route in routes.items():
+            way = endpoint.ssh if endpoint.host or needed else None
+            route.tunnel = partial(self._tunnel, way, endpoint.port) if way is not None else None
+        return sum(route.tunnel is not None for route in routes.values())
+
+    async def _tunnel(self, way: SshWay, port: int) -> socket.socket:
+        assert self._open_tunnel is not None
+        return await self._open_tunnel(await way.target(), way.address, port)
+
+    async def _obstacle(self) -> str:
+        """Say why SSH did not help to reach an API server; empty if nothing was wrong with SSH."""
+        if not self._endpoints or self._open_tunnel is None:
+            return ""
+        transport, _ = await self._session()
+        routes = (transport.routes.get((endpoint.address, endpoint.port)) for endpoint in self._endpoints)
+        return next(
+            (f"no API server answers directly; {route.obstacle}" for route in routes if route and route.tunnel and route.obstacle), ""
+        )
 
     @staticmethod
     async def _read(work: Callable[[KubeClient], Awaitable[T]], client: KubeClient) -> T:
@@ -273,6 +310,7 @@ class KubeWorkload:
         if not self._endpoints:
             raise TransientError("using the cluster's API: no control-plane host is known", reason=Reason.ENDPOINT_UNREACHABLE)
         transport, pool = await self._session()
+        self._offer_tunnels(transport)
         last: Unavailable | None = None
         for endpoint in sorted(self._endpoints, key=lambda e: e.host not in pool.healthy):
             try:
@@ -309,7 +347,10 @@ KubeconfigFor = Callable[[str, ApiServer, str, PKI], str]
 class KubeWorkloads:
     """Opens the APIs of new clusters (`core.ports.Workloads`). Every API server of a cluster accepts the same client certificate. Must be closed."""
 
-    def __init__(self, kubeconfig_for: KubeconfigFor, clock: Clock, idle: float = IDLE_SECONDS) -> None:
+    def __init__(
+        self, kubeconfig_for: KubeconfigFor, clock: Clock, idle: float = IDLE_SECONDS, open_tunnel: OpenTunnel | None = None
+    ) -> None:
+        self._open_tunnel = open_tunnel
         self._kubeconfig_for = kubeconfig_for
         self._clock = clock
         self._idle = idle
@@ -324,7 +365,7 @@ class KubeWorkloads:
         async def session() -> tuple[Transport, _Pool]:
             return await self._session(key, endpoints[0], pki)
 
-        return KubeWorkload(session, endpoints, self._clock)
+        return KubeWorkload(session, endpoints, self._clock, self._open_tunnel)
 
     @property
     def sessions(self) -> int:

@@ -98,6 +98,7 @@ def _across(view: ClusterView, seen: Observed) -> Iterator[Check]:
         lambda f: f.machine_id,
         "machines cloned from one image share it: rm /etc/machine-id && systemd-machine-id-setup, then reboot",
     )
+    yield from _shared_node_addresses(seen)
     yield from _clocks(view, seen)
     if len(view.control_plane) % 2 == 0:
         yield Check(
@@ -122,6 +123,20 @@ def _duplicates(seen: Observed, what: str, reason: Reason, key: Callable[[HostFa
             message=f"{what} {value} is shared by {', '.join(names)}" if len(names) > 1 else f"{what} is unique",
             remedy=remedy,
         )
+
+
+def _shared_node_addresses(seen: Observed) -> Iterator[Check]:
+    """Find hosts that report the same node address, as Vagrant's machines do. Validation finds those that the spec gives."""
+    first: dict[str, HostView] = {}
+    for host, _ in seen:
+        other = first.setdefault(host.node_ip, host)
+        found = any(h.entry is None and h.spec is not None and h.spec.only_for_ssh and not h.spec.node_ip for h in (host, other))
+        if host.node_ip and other is not host and found:
+            yield Check(
+                other.name, "address-unique", ok=False, scope=CLUSTER, value=host.node_ip,
+                message=f"the node address {host.node_ip} is shared by {other.name}, {host.name}",
+                remedy="set nodeIP of each to the address that the other hosts use",
+            )  # fmt: skip
 
 
 def _clocks(view: ClusterView, seen: Observed) -> Iterator[Check]:

@@ -15,7 +15,15 @@ import asyncssh
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.ssh.channel import STDERR_LIMIT, Channel, Clock, TooMuchOutput
 from sealcluster.ssh.command import PATH, Become, Command, compose
-from sealcluster.ssh.errors import LINK_ERRORS, connection_lost, no_shell, output_limit_exceeded, sudo_refused, unreachable
+from sealcluster.ssh.errors import (
+    LINK_ERRORS,
+    connection_lost,
+    no_shell,
+    other_user_wanted,
+    output_limit_exceeded,
+    sudo_refused,
+    unreachable,
+)
 from sealcluster.ssh.link import Link
 from sealcluster.ssh.redact import Redactor, decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
@@ -52,7 +60,7 @@ class Connection:
     ) -> None:
         self._counters = counters or SshCounters()
         self.link: Link = Link(target, settings, bastion.link if bastion else None, self._counters)
-        self.name = self.link.name
+        self.name, self._bastion = self.link.name, bastion
         self.commands = 0
         """Number of commands sent so far."""
         self._user = target.credentials.user
@@ -79,9 +87,9 @@ class Connection:
         return self.link.host_key
 
     @property
-    def bastion_key(self) -> str:
-        """`host_key` of the bastion; empty without a bastion."""
-        return self.link.bastion.host_key if self.link.bastion is not None else ""
+    def bastion_keys(self) -> tuple[str, ...]:
+        """`host_key` of each jump host, beginning with the one next to the host."""
+        return (self._bastion.host_key, *self._bastion.bastion_keys) if self._bastion is not None else ()
 
     @property
     def alive(self) -> bool:
@@ -137,6 +145,8 @@ class Connection:
         if channel.rc is None:
             raise connection_lost(self.name, doing)
         output = (self.stderr_of(channel).strip() or self.redact(decode_log(channel.noise())).strip())[-2000:]
+        if (refusal := other_user_wanted(self.name, self._user, channel.rc, output)) is not None:
+            raise refusal
         if self._become.sudo:
             raise sudo_refused(self.name, self._user, channel.rc, output)
         raise no_shell(self.name, self._user, channel.rc, output)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 
 import asyncssh
 
@@ -12,6 +13,9 @@ from sealcluster.core.ports import Credentials
 
 LINK_ERRORS = (asyncssh.DisconnectError, asyncssh.ChannelOpenError, OSError, EOFError)
 """Exceptions of a connection that broke or cannot open another channel."""
+_OTHER_USER = re.compile(r'(?i)please log ?in as the (?:user )?"?([-\w.]{1,32})"?(?: user)? rather than')
+_NOT_FOUND = 127
+"""Exit code of a shell for a command that does not exist."""
 
 
 def unreachable(host: str, where: str, cause: str) -> TransientError:
@@ -29,8 +33,22 @@ def connection_lost(host: str, doing: str) -> TransientError:
     return TransientError(f"{doing} on host {host}: connection lost", reason=Reason.HOST_UNREACHABLE, host=host)
 
 
-def login_failure(host: str, where: str, credentials: Credentials, error: Exception) -> SealError:
-    """The error for an exception of `asyncssh.connect`. Host key failures are handled in `link`."""
+def login_failure(host: str, where: str, credentials: Credentials, error: Exception, *, proxied: bool = False) -> SealError:
+    """The error for an exception of `asyncssh.connect`. Host key failures are handled in `link`. `proxied`: through a ProxyCommand."""
+    if isinstance(error, asyncssh.DisconnectError) and "too many authentication failures" in error.reason.lower():
+        return TerminalError(
+            f"logging in to host {host} at {where} as {credentials.user}: the host refused all keys that it allows to be tried",
+            reason=Reason.AUTHENTICATION_FAILED,
+            host=host,
+            remedy="check the login name (spec.ssh.user), and name the right key: in the credentials Secret, or as IdentityFile",
+        )
+    if proxied and isinstance(error, asyncssh.ConnectionLost | OSError):
+        return TransientError(
+            f"reaching host {host} at {where}: the ProxyCommand in ~/.ssh/config gave no connection",
+            reason=Reason.HOST_UNREACHABLE,
+            host=host,
+            remedy=f"find the cause with `ssh -v {where.rpartition(':')[0]}`",
+        )
     if isinstance(error, asyncssh.PermissionDenied):
         kinds = {"key": credentials.private_key, "keys of ssh-agent": credentials.agent, "password": credentials.password}
         offered = [name for name, value in kinds.items() if value]
@@ -50,8 +68,32 @@ def login_failure(host: str, where: str, credentials: Credentials, error: Except
     return unreachable(host, where, str(error) or type(error).__name__)
 
 
+def forwarding_failure(host: str, where: str, error: Exception) -> SealError | ConnectionRefusedError:
+    """The error for a tunnel to `where` that the host did not open."""
+    doing = f"connecting to {where} through host {host}"
+    if not isinstance(error, asyncssh.ChannelOpenError) or error.reason == "SSH connection closed":
+        return connection_lost(host, f"connecting to {where}")
+    if error.code == asyncssh.OPEN_CONNECT_FAILED:
+        return ConnectionRefusedError(f"{doing}: {error.reason.lower()}")
+    return TransientError(
+        f"{doing}: its SSH server does not forward connections",
+        reason=Reason.ENDPOINT_UNREACHABLE,
+        host=host,
+        remedy="set `AllowTcpForwarding local` in its sshd_config, or open that port for this computer",
+    )
+
+
 def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
     """The login succeeded, but sudo failed."""
+    if rc == _NOT_FOUND and "sudo" in output:
+        return TerminalError(
+            f"becoming root on host {host}: sudo is not installed",
+            reason=Reason.SUDO_FAILED,
+            host=host,
+            exit_code=rc,
+            output=output,
+            remedy=f"install sudo and allow {user} to use it, or log in as root (spec.ssh.user)",
+        )
     return TerminalError(
         f"becoming root on host {host}: sudo refused user {user}: {output or f'exit code {rc}'}",
         reason=Reason.SUDO_FAILED,
@@ -59,6 +101,22 @@ def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
         exit_code=rc,
         output=output,
         remedy=f"allow {user} to run /bin/sh with sudo; if sudo asks for a password, set become-password in the credentials Secret",
+    )
+
+
+def other_user_wanted(host: str, user: str, rc: int, output: str) -> TerminalError | None:
+    """The error for a cloud image that accepts the key but only prints which user to take; None for other output."""
+    match = _OTHER_USER.search(output)
+    if match is None:
+        return None
+    wanted = "the image's default user" if match[1] == "NONE" else match[1]  # cloud-init's word if it knows none
+    return TerminalError(
+        f"logging in to host {host} as {user}: the host answers: {output}",
+        reason=Reason.AUTHENTICATION_FAILED,
+        host=host,
+        exit_code=rc,
+        output=output,
+        remedy=f"log in as {wanted} (spec.ssh.user)",
     )
 
 

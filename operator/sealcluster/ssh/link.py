@@ -11,7 +11,8 @@ import asyncssh
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.ssh.errors import login_failure, unreachable
 from sealcluster.ssh.host_keys import KeyWatcher, Trust, line_of
-from sealcluster.ssh.login import agent_keys, login_options
+from sealcluster.ssh.login import login_options, offered_keys
+from sealcluster.ssh.proxy_command import proxy_command
 from sealcluster.ssh.settings import SshCounters, SshSettings
 
 
@@ -111,10 +112,12 @@ class Link:
             watchers.append(KeyWatcher(trust))
             return watchers[-1]
 
-        tunnel = await self.bastion._tunnel() if self.bastion else ()
+        command = None if self.bastion else await proxy_command(settings.user_config, self._address, self._port, self._credentials.user)
+        tunnel = await self.bastion._tunnel() if self.bastion else command or ()
+        offered = offered_keys(self.name, self._credentials, options["client_keys"])
         try:
-            async with asyncio.timeout(settings.connect_timeout + settings.login_timeout), agent_keys(self.name, self._credentials) as keys:
-                options["client_keys"] += keys
+            async with asyncio.timeout(settings.connect_timeout + settings.login_timeout), offered as keys:
+                options["client_keys"] = keys
                 live = await asyncssh.connect(
                     self._address,
                     self._port,
@@ -124,7 +127,7 @@ class Link:
                     server_host_key_algs=trust.algorithms,
                     encryption_algs=list(settings.ciphers),
                     compression_algs=None,
-                    connect_timeout=settings.connect_timeout,
+                    connect_timeout=None if command else settings.connect_timeout,
                     login_timeout=settings.login_timeout,
                     keepalive_interval=settings.keepalive_interval,
                     keepalive_count_max=settings.keepalive_count,
@@ -139,7 +142,7 @@ class Link:
         except (asyncssh.Error, OSError, ValueError) as error:
             accepted = watchers[-1].accepted if watchers else None
             self.host_key = line_of(accepted) if accepted is not None else ""
-            raise login_failure(self.name, self.where, self._credentials, error) from error
+            raise login_failure(self.name, self.where, self._credentials, error, proxied=command is not None) from error
         key = live.get_server_host_key()
         self.host_key = line_of(key) if key is not None else ""
         return live

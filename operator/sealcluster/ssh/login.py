@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any
 
 import asyncssh
@@ -11,14 +12,16 @@ import asyncssh
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
+from sealcluster.ssh.key_choice import offers
 
 
 def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     """Keyword arguments for `asyncssh.connect`. They turn off the agent, default keys and configuration files of the local machine."""
     keys: list[Any] = []
-    if credentials.private_key and not (credentials.agent and _locked(credentials)):
+    others = credentials.agent or credentials.identity.keys
+    if credentials.private_key and not (others and _locked(credentials)):
         keys.append(_keypair(host, credentials))
-    if not keys and credentials.password is None and not credentials.agent:
+    if not keys and credentials.password is None and not others:
         raise TerminalError(
             f"logging in to host {host}: the credentials contain neither a private key nor a password",
             reason=Reason.AUTHENTICATION_FAILED,
@@ -28,7 +31,7 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     return {
         "username": credentials.user,
         "password": credentials.password,
-        "client_keys": keys,
+        "client_keys": keys or None,  # for an empty list, asyncssh loads the keys in ~/.ssh
         "agent_path": None,
         "config": None,
         "gss_host": None,
@@ -38,20 +41,31 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
 
 
 @asynccontextmanager
-async def agent_keys(host: str, credentials: Credentials) -> AsyncIterator[Sequence[Any]]:
-    """The keys of the user's ssh-agent, which signs with them inside this context. It is not forwarded to the host."""
-    if not credentials.agent:
-        yield ()
+async def offered_keys(host: str, credentials: Credentials, stored: Sequence[Any] | None) -> AsyncIterator[Sequence[Any] | None]:
+    """The `client_keys` of `login_options`, with those of the user's files and agent.
+
+    The agent signs inside this context. It is not forwarded to the host.
+    """
+    if not credentials.agent and not credentials.identity.keys:
+        yield stored
         return
-    async with asyncssh.SSHAgentClient(credentials.agent) as agent:
-        try:
-            keys, cause = await agent.get_keys(), "it has no keys"
-        except (OSError, ValueError) as error:
-            keys, cause = (), str(error)
-        if not keys and credentials.password is None and (not credentials.private_key or _locked(credentials)):
+    async with AsyncExitStack() as stack:
+        of_agent: Sequence[asyncssh.SSHKeyPair] = ()
+        cause = ""
+        if credentials.agent:
+            agent = await stack.enter_async_context(asyncssh.SSHAgentClient(credentials.agent))
+            try:
+                of_agent = await agent.get_keys()
+                cause = "it has none of the keys that IdentityFile names" if of_agent else "it has no keys"
+            except (OSError, ValueError) as error:
+                cause = str(error)
+        keys = await asyncio.to_thread(offers, credentials, stored or (), of_agent)
+        if not keys and credentials.password is None:
+            if not credentials.agent:
+                raise _unreadable(host, "it needs a passphrase")
             text, remedy = f"asking ssh-agent for the key of host {host}: {cause}", "add the key with ssh-add, or pass --key FILE"
             raise TerminalError(text, reason=Reason.AUTHENTICATION_FAILED, host=host, remedy=remedy)
-        yield keys
+        yield keys or None
 
 
 def _locked(credentials: Credentials) -> bool:

@@ -6,6 +6,7 @@ import asyncio
 import logging
 import time
 from dataclasses import replace
+from typing import TypeVar
 
 from sealcluster.core.ports import Bastion, HostKeyPolicy, HostTarget
 from sealcluster.ssh.channel import Clock
@@ -14,6 +15,13 @@ from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.settings import SshCounters, SshSettings
 
 _ANY = HostKeyPolicy()
+
+T = TypeVar("T", bound=HostTarget | Bastion)
+
+
+def _identity(target: T) -> T:
+    """The target without its host key policy and those of its jump hosts."""
+    return replace(target, keys=_ANY, bastion=target.bastion and _identity(target.bastion))
 
 
 class Pool:
@@ -29,11 +37,8 @@ class Pool:
 
     def connection(self, target: HostTarget | Bastion) -> Connection:
         """The connection to this target. Host key policies are not part of its identity; they are updated on the existing connection."""
-        key: HostTarget | Bastion = replace(target, keys=_ANY)
-        bastion = None
-        if isinstance(key, HostTarget) and key.bastion is not None:
-            bastion = self.connection(key.bastion)
-            key = replace(key, bastion=replace(key.bastion, keys=_ANY))
+        key = _identity(target)
+        bastion = self.connection(target.bastion) if target.bastion is not None else None
         found = self._open.get(key)
         if found is None:
             found = self._open[key] = Connection(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import Path
 
 
 @dataclass(slots=True)
@@ -34,6 +35,8 @@ class SshSettings:
     """Maximum output of a command. A host must not fill our memory."""
     noise_limit: int = 256 << 10
     """Maximum output of shell start-up files before our script starts."""
+    user_config: Path | None = None
+    """The OpenSSH configuration whose ProxyCommand is run. Only the command line sets it."""
     ciphers: tuple[str, ...] = (
         "aes128-gcm@openssh.com",
         "aes256-gcm@openssh.com",

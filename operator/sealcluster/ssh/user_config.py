@@ -1,46 +1,160 @@
-"""Reads what OpenSSH's client configuration says of a host. Only the command line does that, and it writes the result into the spec."""
+"""Asks `ssh -G` what the user's OpenSSH configuration says of a host. Only the command line does that."""
 
 from __future__ import annotations
 
 import getpass
-from dataclasses import dataclass
+import hashlib
+import os
+import pwd
+import re
+import shutil
+import socket
+import subprocess
+import tempfile
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
-
-from asyncssh.config import SSHClientConfig
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.identity import Identity
+
+SECONDS = 60.0
+"""Limit for `ssh -G`, which runs the commands of `Match exec`."""
+SYSTEM_FILE = Path("/etc/ssh/ssh_config")
+
+Values = Mapping[str, Sequence[str]]
+"""Values of settings, by their names in lower case."""
+
+_NOBODY = "sealcluster-no-user"
+_BUILT_IN_KEYS = {"~/.ssh/id_rsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519"}
+_TOKEN = re.compile(r"%(.)")
+_BYTE_ORDER_MARKS = ("\\357\\273\\277", "\\377\\376", "\\376\\377")
+"""As ssh prints them."""
 
 
 @dataclass(frozen=True, slots=True)
 class HostConfig:
-    """Settings of one name. Those that the file lacks are empty."""
+    """Settings of one name. Those that the configuration lacks are empty."""
 
     address: str
     user: str = ""
     port: int = 0
-    key: Path | None = None
-    """The first private key that exists."""
+    identity: Identity = field(default_factory=Identity)
     jump: str = ""
-    """``[user@]name[:port]``."""
+    """The value of ProxyJump."""
+    command: str = ""
+    """The ProxyCommand, with its tokens replaced."""
 
 
-def host_config(name: str, file: Path) -> HostConfig:
-    """Raises TerminalError if the file cannot be read, or leads to the host in a way that no spec can hold."""
+def user_file() -> Path:
+    """The user's configuration."""
+    return Path.home() / ".ssh/config"
+
+
+def host_config(file: Path, name: str, user: str = "", port: int = 0) -> HostConfig:
+    """The settings for `ssh -l USER -p PORT NAME`. Raises TerminalError if the file cannot be read."""
     if not file.is_file():
-        return HostConfig(name.lower())
+        return HostConfig(name.lower(), user, port)
+    values = _values(name, file, user, port)
+    first = {key: found[0] for key, found in values.items() if found and found[0] != "none"}
+    address, login, number = first.get("hostname", name).lower(), first.get("user", ""), int(first.get("port", 22))
+    tokens = _tokens(name, address, login or getpass.getuser(), number, first)
+    command = "" if first.get("proxyusefdpass") == "yes" else first.get("proxycommand", "")
+    return HostConfig(
+        address=address,
+        user=login,
+        port=port or (0 if number == 22 else number),
+        identity=_identity(values, tokens),
+        jump=_expanded(first.get("proxyjump", ""), tokens),
+        command=_expanded(command, tokens),
+    )
+
+
+def _values(name: str, file: Path, user: str, port: int) -> Values:
+    program = shutil.which("ssh")
+    if program is None:
+        from sealcluster.ssh.config_without_ssh import read_values  # noqa: PLC0415 - asyncssh is slow to load
+
+        return read_values(name, file, user, port)
+    words = [*(("-l", user) if user else ()), *(("-p", str(port)) if port else ()), "--", name]
+    usual = file == _file_of_account()  # ssh ignores $HOME
+    values = _ask(program, [*(() if usual else ("-F", str(file))), *words], file)
+    if user or values["user"] != [_account().pw_name]:
+        return values
+    # ssh prints the local user if the files name none. A last entry tells the two cases apart.
+    with tempfile.NamedTemporaryFile("w", prefix="sealcluster-ssh-") as wrapper:
+        included = "".join(f'Include "{path.absolute()}"\n' for path in ((file, SYSTEM_FILE) if usual else (file,)))
+        wrapper.write(f"{included}Host *\n  User {_NOBODY}\n")
+        wrapper.flush()
+        named = _ask(program, ["-F", wrapper.name, *words], file)["user"] != [_NOBODY]
+    return values if named else {**values, "user": []}
+
+
+def _account() -> pwd.struct_passwd:
     try:
-        found: Any = SSHClientConfig.load(None, [file], False, False, True, getpass.getuser(), (), name, ())
-    except (OSError, ValueError) as error:
-        raise TerminalError(f"reading {file}: {error}", reason=Reason.INVALID_SPEC, remedy="correct it, or pass addresses") from error
-    jump = found.get("ProxyJump") or ""
-    if found.get("ProxyCommand") or "," in jump:
-        raise TerminalError(
-            f"reading {file}: {name} has {'several jump hosts' if jump else 'a ProxyCommand'}, which a SealCluster cannot hold",
-            reason=Reason.INVALID_SPEC,
-            remedy="use ProxyJump with one jump host",
-        )
-    keys = (Path(path).expanduser() for path in found.get("IdentityFile") or () if not path.endswith(".pub"))
-    key = next((path for path in keys if path.is_file()), None)
-    return HostConfig((found.get("Hostname") or name).lower(), found.get("User") or "", found.get("Port") or 0, key, jump)
+        return pwd.getpwuid(os.getuid())
+    except KeyError as error:
+        text = f"running ssh: this computer has no user with the ID {os.getuid()}"
+        raise TerminalError(text, reason=Reason.INVALID_SPEC, remedy="pass addresses instead of names") from error
+
+
+def _file_of_account() -> Path:
+    return Path(_account().pw_dir, ".ssh/config")
+
+
+def _ask(program: str, words: Sequence[str], file: Path) -> Values:
+    command = [program, "-G", "-T", *words]
+    try:
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=SECONDS, check=False)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise unreadable(file, str(error)) from error
+    if done.returncode != 0:
+        said = " ".join(done.stderr.decode(errors="replace").strip().splitlines()[:1])
+        if any(mark in said for mark in _BYTE_ORDER_MARKS):
+            raise unreadable(file, f"ssh does not accept a byte order mark: {said}", "save the file as UTF-8 without one")
+        raise unreadable(file, f"ssh says: {said or f'exit code {done.returncode}'}")
+    values: dict[str, list[str]] = {"user": []}
+    for line in os.fsdecode(done.stdout).splitlines():
+        key, _, value = line.partition(" ")
+        values.setdefault(key, []).append(value)
+    return values
+
+
+def unreadable(file: Path, cause: str, remedy: str = "correct it, or pass addresses") -> TerminalError:
+    """The error for a configuration that cannot be used."""
+    return TerminalError(f"reading {file}: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)
+
+
+def _tokens(name: str, address: str, user: str, port: int, first: Mapping[str, str]) -> dict[str, str]:
+    """The tokens of ssh_config(5), which `ssh -G` leaves in paths and commands."""
+    here, jump = socket.gethostname(), first.get("proxyjump", "")
+    connection = hashlib.sha1(f"{here}{address}{port}{user}".encode(), usedforsecurity=False).hexdigest()
+    local = {"d": str(Path.home()), "i": str(os.getuid()), "u": getpass.getuser(), "l": here, "L": here.partition(".")[0]}
+    remote = {"h": address, "n": name, "k": first.get("hostkeyalias", name), "p": str(port), "r": user, "j": jump}
+    return {"%": "%", "C": connection, **local, **remote}
+
+
+def _expanded(text: str, tokens: Mapping[str, str]) -> str:
+    return _TOKEN.sub(lambda match: tokens.get(match[1], match[0]), text)
+
+
+def _path(text: str, tokens: Mapping[str, str]) -> str:
+    return os.path.abspath(os.path.expanduser(os.path.expandvars(_expanded(text, tokens))))  # noqa: PTH100, PTH111 - these never raise
+
+
+def _identity(values: Values, tokens: Mapping[str, str]) -> Identity:
+    keys = values.get("identityfile", ())
+    if _BUILT_IN_KEYS.issubset(keys) and all(key.startswith("~/.ssh/id_") for key in keys):
+        keys = ()  # ssh prints its defaults if the files name none
+    paths = (_path(key, tokens) for key in keys)
+    # If only the public half of a key is on disk, it selects a key of the agent.
+    files = (path if Path(path).is_file() else f"{path}.pub" for path in paths)
+    certificates = (_path(path, tokens) for path in values.get("certificatefile", ()))
+    agent = next(iter(values.get("identityagent", ())), "SSH_AUTH_SOCK")
+    return Identity(
+        keys=tuple(dict.fromkeys(path for path in files if Path(path).is_file())),
+        certificates=tuple(path for path in certificates if Path(path).is_file()),
+        only="yes" in values.get("identitiesonly", ()),
+        agent="" if agent in ("SSH_AUTH_SOCK", "$SSH_AUTH_SOCK") else agent if agent == "none" else _path(agent, tokens),
+    )

@@ -51,8 +51,9 @@ ENV = some(
 FLAGS = some(True, False, True, False, "true", 0)
 KEYS = struct({"name": NAMES, "key": some("k", "a_b.c-D", "a b", "")})
 SECRETS = struct({"name": NAMES})
-BASTIONS = struct({"address": DOMAINS}, port=PORTS, user=some("root", "a b"), credentialsSecretRef=SECRETS)
-USERS = some(*["root", "ops", "svc$"] * 3, "1a", "a b", "", "x" * 33)
+JUMP = {"port": PORTS, "user": some("root", "a b"), "credentialsSecretRef": SECRETS}
+BASTIONS = struct({"address": DOMAINS}, **JUMP, via=st.lists(struct({"address": DOMAINS}, **JUMP), max_size=2))
+USERS = some(*["root", "ops", "svc$"] * 3, "1a", "a@b.c", "-a", "a b", "", "x" * 129)
 ROLES = st.lists(some(*["control-plane", "worker", "registry"] * 3, "master", "node", "other"), max_size=3)
 HOST_KEYS = struct(policy=some("Strict", "TrustOnFirstUse", "strict"), knownHostsSecretRef=KEYS)
 BECOME = struct(method=some("Auto", "Sudo", "None", "su"))
@@ -64,6 +65,7 @@ HOSTS = st.lists(
     struct(
         {"name": NAMES, "address": ADDRESSES, "roles": ROLES},
         nodeIP=ADDRESSES,
+        forwarded=FLAGS,
         port=PORTS,
         ssh=struct(**SSH),
         env=ENV,

@@ -86,4 +86,16 @@ async def test_a_password_that_sudo_does_not_ask_for_is_kept(server, pool):
     assert (await say(pool.connection(target(server, credentials)), "cat", b"data")).stdout == b"data"
 
 
-# a bastion
+async def test_a_missing_sudo_is_not_called_a_refusal(server, pool):
+    server.sudo()
+    (server.home / "sudo").write_text("#!/bin/sh\necho 'sh: 1: sudo: not found' >&2\nexit 127\n")
+    with pytest.raises(TerminalError, match="sudo is not installed"):
+        await say(pool.connection(target(server, Credentials(user="ops", private_key=PRIVATE))))
+
+
+@pytest.mark.parametrize(("user", "wanted", "advice"), [("root", "ubuntu", "ubuntu"), ("ops", "NONE", "the image's default user")])
+async def test_a_cloud_image_that_wants_another_user_is_understood(server, pool, user, wanted, advice):
+    server.forced = f"""echo 'Please login as the user "{wanted}" rather than the user "{user}".'; exit 142"""
+    with pytest.raises(TerminalError) as caught:
+        await say(pool.connection(target(server, Credentials(user=user, private_key=PRIVATE))))
+    assert (caught.value.reason, caught.value.remedy) == ("AuthenticationFailed", f"log in as {advice} (spec.ssh.user)")

@@ -86,7 +86,7 @@ class ModelHost:
         self.clock = clock
         self.target = target
         self._host_key = ""
-        self._bastion_key = ""
+        self._bastion_keys: tuple[str, ...] = ()
 
     @property
     def host_key(self) -> str:
@@ -94,24 +94,24 @@ class ModelHost:
         return self._host_key
 
     @property
-    def bastion_key(self) -> str:
-        """Host key of the bastion in the last connection."""
-        return self._bastion_key
+    def bastion_keys(self) -> tuple[str, ...]:
+        """Host key of the bastion in the last connection. The model has no chains of jump hosts."""
+        return self._bastion_keys
 
     # --- the wire ----------------------------------------------------------------------------------------------
     async def _connect(self, kind: str) -> Machine:
-        machine = self.model.network.at(self.target.address)
+        machine = self.model.network.at(self.model.network.forwarded.get((self.target.address, self.target.port), self.target.address))
         name = machine.name if machine is not None else self.target.address
         self.model.ledger.calls[name] += 1
         await asyncio.sleep(self.model.timing.sample(kind, name) * (machine.slow if machine else 1.0))
         if machine is None or not self._reachable(machine):
             await asyncio.sleep(CONNECT_TIMEOUT)
             raise self._unreachable("connecting: timed out")
-        self._host_key = self._bastion_key = ""
+        self._host_key, self._bastion_keys = "", ()
         login.check_host_keys(machine, self.target, self.model.network)
         self._host_key = machine.host_key
         if self.target.bastion is not None and self.model.network.bastion is not None:
-            self._bastion_key = self.model.network.bastion_key
+            self._bastion_keys = (self.model.network.bastion_key,)
         login.authenticate(machine, self.target)
         return machine
 

@@ -35,6 +35,8 @@ class Network:
     """Addresses of external load balancers, with their backend addresses."""
     names: dict[str, str] = field(default_factory=dict)
     """Addresses by DNS name."""
+    forwarded: dict[tuple[str, int], str] = field(default_factory=dict)
+    """Addresses of the machines to whose SSH servers a router forwards, by the router's address and port."""
     _named: dict[str, Machine] | None = None
     _addresses: dict[str, frozenset[str]] | None = None
 

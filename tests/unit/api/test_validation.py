@@ -32,6 +32,8 @@ BAD = [
     ("host among the IPv6 pods", dual(hosts=[host("a", "a.example", nodeIPv6="fd00:64::1")]), "spec.hosts[0].nodeIPv6", "podSubnetIPv6"),
     ("IPv6 address without dual stack", {"hosts": [host("a", "10.0.0.1", nodeIPv6="fd00::1")]}, "spec.hosts[0].nodeIPv6", "needs dual stack"),
     ("address twice", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.1")]}, "spec.hosts[1].address", "also the address of host a"),
+    ("address twice, other port", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.1", port=23)]}, "spec.hosts[1].address", "forwarded: true"),
+    ("forwarded address twice", {"hosts": [host(n, "10.0.0.1", forwarded=True) for n in "ab"]}, "spec.hosts[1].address", "host a"),
     ("node address twice", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.2", nodeIP="10.0.0.1")]}, "spec.hosts[1].nodeIP", "host a"),
     ("host among the pods", {"hosts": [host("a", "100.64.0.1")]}, "spec.hosts[0].address", "inside spec.network.podSubnet"),
     ("host among the services", {"hosts": [host("a", "10.96.0.1")]}, "spec.hosts[0].address", "inside spec.network.serviceSubnet"),

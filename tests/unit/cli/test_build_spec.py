@@ -69,7 +69,7 @@ def test_a_bastion_is_parsed(text, found):
 
 def test_an_invalid_bastion_is_refused():
     with pytest.raises(TerminalError, match=r"does not have the form \[user@\]host\[:port\]"):
-        parse_bastion("a@b@c")
+        parse_bastion("a@b:c")
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ import yaml
 from sealcluster.cli.input.credentials import from_options, merge
 from sealcluster.cli.options import LoginOptions
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.identity import Identity
 from simulator.model.images import CNI, ROOTFS
 
 
@@ -81,9 +82,12 @@ def test_precedence_of_credentials(tmp_path, data, stored, given, found):
 def test_the_default_key_is_used_without_other_credentials(tmp_path):
     (tmp_path / ".ssh").mkdir()
     assert merge({}, {}, {}, tmp_path) == ({}, "")
-    for name in ("id_rsa", "id_ed25519"):
-        (tmp_path / ".ssh" / name).write_text(name)
-    assert merge({}, {}, {}, tmp_path) == ({"ssh-privatekey": "id_ed25519"}, f"{tmp_path}/.ssh/id_ed25519")
+    first, second = tmp_path / ".ssh/id_ed25519", tmp_path / ".ssh/id_rsa"
+    second.write_text("second")
+    assert merge({}, {}, {}, tmp_path) == ({"ssh-privatekey": "second"}, str(second))
+    first.write_text("first")
+    note = Identity((str(first), str(second))).dumps()
+    assert merge({}, {}, {}, tmp_path) == ({"ssh-privatekey": "first", "ssh-identity": note}, str(first))
 
 
 def test_ask_password_prompts_for_the_password(cli):

@@ -268,3 +268,11 @@ def test_leftovers_and_ports_are_checked_only_before_the_claim():
     assert Preflight().plan(cluster_with_new_worker(**found)).problems
     claimed = cluster_with_new_worker(owner=Owner(CLUSTER_ID, "w9"), **found)
     assert Preflight().plan(claimed).problems == ()
+
+
+def test_forwarded_hosts_that_report_the_same_node_address_are_asked_for_their_own():
+    both = cluster()
+    seen = {name: replace(h.facts, ssh_address="10.0.2.15", addresses=frozenset({"10.0.2.15"})) for name, h in both.hosts.items()}
+    hosts = {name: HostView(name, h.spec.model_copy(update={"forwarded": True}), None, seen[name]) for name, h in both.hosts.items()}
+    (failed,) = [check for check in preflight(replace(both, hosts=hosts)) if check.blocks]
+    assert (failed.scope, failed.message) == (CLUSTER, "the node address 10.0.2.15 is shared by m1, w1")

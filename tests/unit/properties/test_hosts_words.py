@@ -70,7 +70,7 @@ class Line:
     name = "m1"
     commands = 0
     redact = Redactor()
-    host_key = bastion_key = ""
+    host_key, bastion_keys = "", ()
 
     def __init__(self, answer):
         self.answer = answer

@@ -20,7 +20,7 @@ def test_local_keys_and_configuration_are_not_used():
     options = login_options("h1", Credentials(password="x"))
     assert options["agent_path"] is None
     assert options["config"] is None
-    assert options["client_keys"] == []
+    assert options["client_keys"] is None
     assert options["disable_trivial_auth"] is True
 
 

@@ -2,7 +2,6 @@
 
 import ipaddress
 import re
-from collections import defaultdict
 from collections.abc import Iterator
 
 from sealcluster.api.conditions import Reason
@@ -52,17 +51,24 @@ def _addresses(host: Host) -> Iterator[tuple[str, str]]:
 
 
 def _duplicates(spec: SealClusterSpec) -> Iterator[FieldError]:
-    owners: dict[str, list[str]] = defaultdict(list)
+    """No two hosts have the same SSH server, or the same address of their own."""
+    servers: dict[tuple[str, int], str] = {}
+    owners: dict[str, str] = {}
     for index, host in enumerate(spec.hosts):
+        path = f"spec.hosts[{index}]"
+        first = servers.setdefault((host.address, host.port or spec.ssh.port), host.name)
+        if first != host.name:
+            yield _duplicate(f"{path}.address", host.address, host.name, first, "give each host its own")
         for field, address in _addresses(host):
-            if owners[address]:
-                first = owners[address][0]
-                yield FieldError(
-                    f"spec.hosts[{index}].{field}",
-                    f"{address} of host {host.name} is also the address of host {first}: give each host its own",
-                    Reason.DUPLICATE_ADDRESS,
-                )
-            owners[address].append(host.name)
+            if field == "address" and (first != host.name or (host.only_for_ssh and host.node_ip != address)):
+                continue
+            if (owner := owners.setdefault(address, host.name)) != host.name:
+                forwarded = ", or set forwarded: true for hosts behind port forwarding" if field == "address" else ""
+                yield _duplicate(f"{path}.{field}", address, host.name, owner, f"give each host its own{forwarded}")
+
+
+def _duplicate(field: str, address: str, host: str, first: str, remedy: str) -> FieldError:
+    return FieldError(field, f"{address} of host {host} is also the address of host {first}: {remedy}", Reason.DUPLICATE_ADDRESS)
 
 
 def _is_qualified(name: str) -> bool:

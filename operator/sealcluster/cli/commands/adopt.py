@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from copy import deepcopy
 from typing import Annotated, Any
 
 import typer
@@ -16,7 +17,7 @@ from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request, with_credentials
-from sealcluster.cli.input.ssh_names import targets
+from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, LoginOptions, OutputOptions
 from sealcluster.cli.output import preflight_table
 from sealcluster.cli.state.readonly import ReadOnlyManagement
@@ -37,7 +38,7 @@ def adopt(
     name: Annotated[str, typer.Option("--name", "--cluster", metavar="NAME", help="Name of the SealCluster.")] = "default",
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="SSH user (default: root).")] = None,
     port: Annotated[int | None, typer.Option(metavar="PORT", help="SSH port of all hosts (default: 22).", min=1, max=65535)] = None,
-    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host.")] = None,
+    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host, or a chain with commas.")] = None,
     strict_host_keys: Annotated[
         bool, typer.Option("--strict-host-keys", help="Refuse host keys that --known-hosts does not list.")
     ] = False,
@@ -52,8 +53,9 @@ def adopt(
     options = ClusterOptions([], [master], name=name, user=user, port=port, bastion=bastion, strict_host_keys=strict_host_keys)
     document = build(options, None)
     spec = document["spec"] = {"adopt": True, "hosts": document["spec"]["hosts"][:1], "ssh": document["spec"]["ssh"]}
-    key = targets(options, "--masters")[0].key
-    request = with_credentials(Records(common.root, name), Request(validated(document), login=login, key=key))
+    reach = deepcopy(document)  # the printed manifest must not refer to Secrets that nobody has stored
+    keys = refer_to_keys(reach["spec"], options, login, new=True)
+    request = with_credentials(Records(common.root, name), Request(validated(reach), login=login, keys=keys))
     with context.spinner("looking at the cluster"):
         cluster = context.environment.run(_look(context, request))
     checks = cluster.checks()
@@ -64,6 +66,8 @@ def adopt(
     spec.update(cluster.settings(), hosts=sorted(hosts, key=lambda host: host["roles"]))
     validated(document)
     emit(document, Format.YAML if output.format is Format.TEXT else output.format)
+    if keys.files:
+        print_message(f"note: `apply` does not look up the keys in ~/.ssh/config ({', '.join(keys.files)}): pass --key, or use ssh-agent")
     print_message("nothing was changed; to adopt the cluster, save the manifest and run: sealcluster apply -f FILE")
 
 
@@ -94,7 +98,7 @@ async def _look(context: Context, request: Request) -> ForeignCluster:
 def _reach(cluster: SealCluster, node: ForeignNode) -> Host:
     if not node.address:
         raise TerminalError("its Node has no internal IPv4 address")
-    return cluster.spec.hosts[0].model_copy(update={"name": node.name, "address": node.address, "port": None})
+    return cluster.spec.hosts[0].model_copy(update={"name": node.name, "address": node.address, "port": None, "forwarded": None})
 
 
 def _host(node: ForeignNode, cluster: ForeignCluster, given: dict[str, Any]) -> dict[str, Any]:

@@ -61,7 +61,9 @@ def recover(
         str, typer.Option("--name", "--cluster", metavar="NAME", help="With --from-host: the name given to `run`.")
     ] = "default",
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="With --from-host: SSH user (default: root).")] = None,
-    bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="With --from-host: SSH jump host.")] = None,
+    bastion: Annotated[
+        str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="With --from-host: SSH jump host, or a chain with commas.")
+    ] = None,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")] = False,
 ) -> None:
     """Bring back the records of a cluster from a backup or from its hosts, after the state directory or the management cluster was lost.

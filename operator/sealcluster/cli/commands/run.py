@@ -10,7 +10,7 @@ from sealcluster.cli.context import make_context
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request
-from sealcluster.cli.input.ssh_names import refer_to_keys
+from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import apply_request, generation
 
@@ -32,6 +32,7 @@ def run(
     context = make_context(ctx, common)
     found = draft(context, options)
     before, document = found.stored, found.document
-    key, own_keys = refer_to_keys(document["spec"], options, login, new=before is None)
-    request = Request(validated(document), login=login, registries=registries, based_on=generation(before), key=key, own_keys=own_keys)
+    known = {host["address"] for host in found.settled.get("hosts", ())}
+    keys = refer_to_keys(document["spec"], options, login, new=before is None, known=known)
+    request = Request(validated(document), login=login, registries=registries, based_on=generation(before), keys=keys)
     apply_request(context, "run", replace(request, draft=found), wait, output.format)

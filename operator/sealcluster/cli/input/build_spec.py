@@ -6,12 +6,14 @@ manifest and applies it, so that a forgotten option never removes a host.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
 from sealcluster.api.conditions import Reason
 from sealcluster.api.network import by_family
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
@@ -36,7 +38,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     refs, existing = [image_reference(text, options.transport) for text in options.images or ()], spec.get("images", [])
     network = Network.NONE if spec.get("adopt") and options.network is not Network.FLANNEL else options.network  # it has its own
     spec["images"] = _images(with_pod_network(refs, network, [image["ref"] for image in existing]), existing)
-    masters, nodes = targets(options, "--masters"), targets(options, "--nodes")
+    addresses = {host["address"] for host in spec.get("hosts", ())}
+    masters, nodes = targets(options, "--masters", addresses), targets(options, "--nodes", addresses)
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})) if before else _shared([*masters, *nodes]))
     spec["hosts"] = _hosts(options.name, masters, nodes, spec.get("hosts", []), spec["ssh"])
     if options.install_packages:
@@ -92,16 +95,17 @@ def _free_image_name(ref: str, images: Sequence[Mapping[str, Any]], used: Contai
 
 
 def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Sequence[Mapping[str, Any]], ssh: Document) -> list[Document]:
-    both = sorted({t.address for t in masters} & {t.address for t in nodes})
-    if both:
-        raise TerminalError(f"reading --masters and --nodes: both contain {', '.join(both)}", reason=Reason.INVALID_SPEC)
+    _refuse_repeated(masters, nodes, ssh)
     hosts = [dict(host) for host in before]
+    shared = {address for address, count in Counter(t.address for t in (*masters, *nodes)).items() if count > 1}
     for letter, listed, role, option in (("m", masters, Role.CONTROL_PLANE, "--masters"), ("w", nodes, Role.WORKER, "--nodes")):
         for target in listed:
             address = target.address
-            host = next((h for h in hosts if h["address"] == address), None)
+            host = find_host(hosts, target, ssh, shared=address in shared)
             if host is None:
                 host = {"name": _free_host_name(f"{cluster}-{letter}", hosts), "address": address, "roles": [str(role)]}
+                if is_ipv4(address) and (address in shared or any(h["address"] == address for h in hosts)):
+                    host["forwarded"] = True
                 hosts.append(host)
             elif role not in host["roles"]:
                 raise TerminalError(
@@ -109,10 +113,7 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
                     reason=Reason.INVALID_SPEC,
                     remedy="to change a role, run `sealcluster edit`",
                 )
-            if target.port:
-                host["port"] = target.port
-            if own := {field: value for field, value in _login(target).items() if value != ssh.get(field)}:
-                host["ssh"] = {**host.get("ssh", {}), **own}
+            _set_access(host, target, ssh)
     if not hosts:
         raise TerminalError(
             "reading --masters: a new cluster needs at least one control-plane host",
@@ -120,6 +121,48 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
             remedy="pass its address, such as --masters 10.0.0.11",
         )
     return hosts
+
+
+def find_host(hosts: Sequence[Document], target: Target, ssh: Document, *, shared: bool = False) -> Document | None:
+    """Returns the entry of spec.hosts that a target means. Another port corrects that of the host, unless several hosts share the address."""
+    same = [host for host in hosts if host["address"] == target.address]
+    if shared or len(same) > 1 or any(host.get("forwarded") for host in same):
+        same = [host for host in same if _port(host.get("port"), ssh) == _port(target.port, ssh)]
+    return next(iter(same), None)
+
+
+def _port(own: int | None, ssh: Document) -> int:
+    return own or int(ssh.get("port", 22))
+
+
+def _refuse_repeated(masters: list[Target], nodes: list[Target], ssh: Document) -> None:
+    """Different names may lead to the same address and port."""
+    first, second = (Counter((target.address, _port(target.port, ssh)) for target in listed) for listed in (masters, nodes))
+    if both := sorted({address for address, _ in first & second}):
+        raise TerminalError(f"reading --masters and --nodes: both contain {', '.join(both)}", reason=Reason.INVALID_SPEC)
+    for (address, port), count in (first + second).items():
+        if count > 1:
+            raise TerminalError(
+                f"reading {'--masters' if (address, port) in first else '--nodes'}: {count} hosts are at {address}, port {port}",
+                reason=Reason.INVALID_SPEC,
+                remedy="name each host once, and check HostName and Port in ~/.ssh/config",
+            )
+
+
+def _set_access(host: Document, target: Target, ssh: Document) -> None:
+    if target.port:
+        host["port"] = target.port
+    if own := {field: value for field, value in _login(target).items() if value != _without_secrets(ssh.get(field))}:
+        host["ssh"] = {**host.get("ssh", {}), **own}
+
+
+def _without_secrets(value: Any) -> Any:
+    """Returns jump hosts as they were before `refer_to_keys`."""
+    if isinstance(value, list):
+        return [_without_secrets(item) for item in value]
+    if isinstance(value, dict):
+        return {field: _without_secrets(item) for field, item in value.items() if field != "credentialsSecretRef"}
+    return value
 
 
 def _login(target: Target) -> Document:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import typer
@@ -13,15 +14,16 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
 from sealcluster.cli.input.text_files import read, read_nonempty, unreadable
 from sealcluster.cli.options import LoginOptions
-from sealcluster.kube.secret_data import AGENT
+from sealcluster.core.identity import Identity
+from sealcluster.kube.secret_data import AGENT, IDENTITY
 
 KNOWN_HOSTS = "known_hosts"
 """Key of the Secret for the text of --known-hosts."""
-DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
-"""Key files in ~/.ssh that are used if the user gives no credentials; the first one that exists."""
+DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa", "id_ed25519_sk", "id_ecdsa_sk")
+"""Key files in ~/.ssh that are used if the user gives no credentials."""
 LOGIN_KEYS = ("ssh-privatekey", "password", AGENT)
 """Keys of a credentials Secret, of which at least one is needed."""
-OF_ONE_KEY = ("passphrase", "ssh-certificate")
+OF_ONE_KEY = ("passphrase", "ssh-certificate", IDENTITY)
 """Keys of that Secret that belong to its private key alone."""
 
 
@@ -39,6 +41,7 @@ def from_options(login: LoginOptions) -> dict[str, str]:
         data["password"] = typer.prompt("Login password for the hosts", hide_input=True, err=True)
     if login.key is not None:
         data["ssh-privatekey"] = read_nonempty(login.key, "the private key")
+        data |= _beside_key(Identity((str(login.key.absolute()),)))
     if login.known_hosts is not None:
         data[KNOWN_HOSTS] = read(login.known_hosts)
         if not data[KNOWN_HOSTS].strip():  # as ssh-keyscan leaves it if no host answers
@@ -66,13 +69,13 @@ def merge(
     stored: Mapping[str, str],
     manifest: Mapping[str, str],
     home: Path | None = None,
-    preferred: Path | None = None,
+    preferred: Identity | None = None,
 ) -> tuple[dict[str, str], str]:
     """Returns the data of the Secret, and the path of the default key if that had to be used.
 
     Options take precedence over the manifest, and both over what an earlier command stored. A new password also removes a stored key, and
-    a new key a stored password. Otherwise wrong credentials would stay in use. Without any, the `preferred` key or a default one
-    is used, and ssh-agent.
+    a new key a stored password. Otherwise wrong credentials would stay in use. Without any, the `preferred` keys or the default ones
+    are used, and ssh-agent.
     """
     fresh = {**manifest, **options}
     if any(fresh.get(key) for key in LOGIN_KEYS):
@@ -81,14 +84,36 @@ def merge(
     merged = {**stored, **fresh}
     if any(merged.get(key) for key in LOGIN_KEYS):
         return merged, ""
-    folder = (home or Path.home()) / ".ssh"
-    path = preferred or next((folder / name for name in DEFAULT_KEYS if (folder / name).is_file()), None)
-    return with_key(merged, path), str(path or "")
+    identity = preferred or Identity()
+    identity = replace(identity, keys=identity.keys or default_keys(home))
+    return with_keys(merged, identity), _first_private(identity)
 
 
-def with_key(data: Mapping[str, str], path: Path | None) -> dict[str, str]:
-    """Returns the data of a Secret with this key instead of its own, and with ssh-agent if one runs."""
-    found = {name: value for name, value in data.items() if name not in ("ssh-privatekey", AGENT)}
-    if path is not None:
-        found["ssh-privatekey"] = read(path)
-    return {**found, AGENT: "true"} if os.environ.get("SSH_AUTH_SOCK") else found
+def default_keys(home: Path | None = None) -> tuple[str, ...]:
+    """Returns the paths of the default keys that exist."""
+    paths = ((home or Path.home()) / ".ssh" / name for name in DEFAULT_KEYS)
+    return tuple(str(path) for path in paths if path.is_file())
+
+
+def with_keys(data: Mapping[str, str], identity: Identity) -> dict[str, str]:
+    """Returns the data of a Secret with these keys instead of its own, and with ssh-agent if one runs. Only the first key is copied."""
+    found = {name: value for name, value in data.items() if name not in ("ssh-privatekey", AGENT, IDENTITY)}
+    if path := _first_private(identity):
+        found["ssh-privatekey"] = read(Path(path))
+    found |= _beside_key(identity)
+    return {**found, AGENT: "true"} if identity.socket(os.environ.get("SSH_AUTH_SOCK", "")) else found
+
+
+def _first_private(identity: Identity) -> str:
+    return next((path for path in identity.keys if not path.endswith(".pub")), "")
+
+
+def _beside_key(identity: Identity) -> dict[str, str]:
+    """Returns what a Secret needs besides the copy of the first key: its certificate, and a note of all files if there are more."""
+    beside = (f"{path.removesuffix('.pub')}-cert.pub" for path in identity.keys)
+    certificates = tuple(dict.fromkeys((*identity.certificates, *(path for path in beside if Path(path).is_file()))))
+    identity, first = replace(identity, certificates=certificates), _first_private(identity)
+    if identity == Identity((first,) if first else ()):
+        return {}
+    copied = {"ssh-certificate": read(Path(f"{first}-cert.pub"))} if f"{first}-cert.pub" in certificates else {}
+    return {**copied, IDENTITY: identity.dumps()}

@@ -15,6 +15,7 @@ from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
 from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.errors import TerminalError
+from sealcluster.kube.secret_data import IDENTITY
 from sealcluster.render.kubeadm.value_types import unknown_fields
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
@@ -107,7 +108,12 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
     except ValueError:
         # The decoder's own message would quote the value, which may be secret.
         raise _invalid(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
-    return decoded | _texts(document, plain, source)
+    data = decoded | _texts(document, plain, source)
+    if document["kind"] == "Secret" and IDENTITY in data:
+        raise _invalid(
+            f"reading {source}: a manifest cannot name files of this computer", f"remove the key {IDENTITY}, and pass --key FILE"
+        )
+    return data
 
 
 def _texts(document: Mapping[str, Any], name: str, source: str) -> dict[str, str]:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
+from urllib.parse import unquote
 
 from sealcluster import api
 from sealcluster.api.conditions import Reason
@@ -20,7 +22,7 @@ _HOST_NAME = re.compile(r"[-\w.@,]+")
 _NAME = re.compile(r"([-\w]+\.)*[A-Za-z][-\w]*", re.ASCII)
 """A DNS name, or an alias in ~/.ssh/config."""
 _VARIABLE = re.compile(r"\w+=")
-_BASTION = re.compile(r"(?:(?P<user>[^@:\s]+)@)?(?P<host>[^@:\s]+)(?::(?P<port>\d{1,5}))?")
+_JUMP = re.compile(r"(?P<scheme>ssh://)?(?:(?P<user>[^@:\s]+(?:@[^@:\s]+)?)@)?\[?(?P<host>[^@:\s\[\]/]+)\]?(?::(?P<port>\d{1,5}))?")
 
 
 def comma_separated(texts: str | Sequence[str] | None) -> list[str]:
@@ -56,13 +58,13 @@ def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tupl
             found += _parse_item(item)
         except ValueError as error:
             why = "" if isinstance(error, ipaddress.AddressValueError) else f" ({error})"  # its text is for programmers
+            forms = "use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15, 10.0.0.8/29 or m1.example.com"
             raise TerminalError(
                 f"reading {option}: {item!r} is not an IPv4 address, range, network or host name{why}",
                 reason=Reason.INVALID_SPEC,
-                remedy="use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15, 10.0.0.8/29 or m1.example.com",
+                remedy="pass the login name with --user" if "@" in item else forms,
             ) from error
-    addresses = [address for address, _ in found]
-    duplicates = sorted({a for a in addresses if addresses.count(a) > 1}) if len(addresses) != len(set(addresses)) else []
+    duplicates = sorted({address for (address, _), count in Counter(found).items() if count > 1})
     if duplicates:
         raise TerminalError(f"reading {option}: {', '.join(duplicates)} is listed twice", reason=Reason.INVALID_SPEC)
     return found
@@ -86,16 +88,29 @@ def _parse_item(item: str) -> list[tuple[str, int | None]]:
 
 
 def parse_bastion(text: str) -> dict[str, Any]:
-    """Returns spec.ssh.bastion for ``[user@]host[:port]``."""
-    match = _BASTION.fullmatch(text)
-    if match is None:
-        raise TerminalError(f"reading --bastion: {text!r} does not have the form [user@]host[:port]", reason=Reason.INVALID_SPEC)
-    found: dict[str, Any] = {"address": match["host"]}
-    if match["port"]:
-        found["port"] = int(match["port"])
-    if match["user"]:
-        found["user"] = match["user"]
+    """Returns spec.ssh.bastion for the value of --bastion."""
+    return chained(parse_jumps(text, "--bastion"))
+
+
+def parse_jumps(text: str, source: str) -> list[dict[str, Any]]:
+    """Parses jump hosts as `ssh -J` takes them: ``[user@]host[:port]``, also after ``ssh://``, comma-separated."""
+    found = []
+    for item in text.split(","):
+        match = _JUMP.fullmatch(item.strip())
+        if match is None:
+            raise TerminalError(f"reading {source}: {item!r} does not have the form [user@]host[:port]", reason=Reason.INVALID_SPEC)
+        jump: dict[str, Any] = {"address": match["host"]}
+        if match["port"]:
+            jump["port"] = int(match["port"])
+        if match["user"]:
+            jump["user"] = unquote(match["user"]) if match["scheme"] else match["user"]
+        found.append(jump)
     return found
+
+
+def chained(jumps: Sequence[dict[str, Any]]) -> dict[str, Any]:
+    """Returns spec.ssh.bastion for jump hosts that are passed in this order."""
+    return {**jumps[-1], "via": list(jumps[:-1])} if len(jumps) > 1 else jumps[0]
 
 
 def parse_pairs(items: list[str] | None, option: str) -> dict[str, str]:

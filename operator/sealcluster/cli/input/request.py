@@ -13,6 +13,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import credentials
 from sealcluster.cli.input.corrections import Draft
 from sealcluster.cli.input.manifests import ReferencedData, read_manifests
+from sealcluster.cli.input.ssh_keys import ConfiguredKeys
 from sealcluster.cli.options import LoginOptions, RegistryOptions
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
@@ -31,10 +32,7 @@ class Request:
     registries: RegistryOptions = field(default_factory=RegistryOptions)
     based_on: int | None = None
     """Generation from which the SealCluster was derived (0: none existed). None if it comes from a manifest alone."""
-    key: Path | None = None
-    """The key from ~/.ssh/config, for a cluster without credentials."""
-    own_keys: Mapping[str, Path] = field(default_factory=dict)
-    """Other keys from there, by the Secret that gets each."""
+    keys: ConfiguredKeys = field(default_factory=ConfiguredKeys)
     draft: Draft | None = field(default=None, repr=False)
     """For `run`: what the SealCluster was derived from."""
 
@@ -69,15 +67,15 @@ def with_credentials(records: Records, request: Request) -> Request:
     name = credentials.secret_name(request.cluster)
     stored, given = records.secret(name), found.get(("Secret", name), {})
     options = credentials.from_options(request.login)
-    data, default_key = credentials.merge(options, stored, given, preferred=request.key)
+    data, default_key = credentials.merge(options, stored, given, preferred=request.keys.common)
     if default_key:
         print_message(f"using the SSH key {default_key}; to use another one, pass --key")
     if data.get(AGENT) and not stored.get(AGENT):
         print_message("using the keys of ssh-agent")
-    for secret, path in request.own_keys.items():
+    for secret, identity in request.keys.own.items():
         passwords = {key: value for key, value in data.items() if key not in credentials.OF_ONE_KEY}
         own = {key: value for key, value in {**records.secret(secret), **options}.items() if key in credentials.OF_ONE_KEY}
-        found["Secret", secret] = credentials.with_key({**passwords, **own}, path)
+        found["Secret", secret] = credentials.with_keys({**passwords, **own}, identity)
     if not any(data.get(key) for key in credentials.LOGIN_KEYS) and not all(
         h.ssh and h.ssh.credentials_secret_ref for h in request.cluster.spec.hosts
     ):

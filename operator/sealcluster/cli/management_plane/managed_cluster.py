@@ -67,7 +67,7 @@ def watch(
         shown: status_tree.StatusView | None = None
         while True:
             try:
-                shown = _view(await _object(client, namespace, shown.name if shown else cluster))
+                shown = _view(await find_object(client, namespace, shown.name if shown else cluster))
                 draw(shown)
             except TransientError as error:
                 if shown is None:
@@ -116,7 +116,7 @@ def evidence(context: Context, management: ManagementOptions, cluster: str | Non
     from sealcluster.kube.management import KubeManagement  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     async def read(client: KubeClient, namespace: str) -> tuple[str, tuple[Evidence, ...]]:
-        body = await _object(client, namespace, cluster)
+        body = await find_object(client, namespace, cluster)
         name = str(body["metadata"]["name"])
         try:
             found = await KubeManagement(client, namespace, name).load_evidence()
@@ -133,7 +133,7 @@ def preflight(context: Context, management: ManagementOptions, cluster: str | No
     from sealcluster.kube.management import KubeManagement  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     async def read(client: KubeClient, namespace: str) -> tuple[str, StoredReport]:
-        name = str((await _object(client, namespace, cluster))["metadata"]["name"])
+        name = str((await find_object(client, namespace, cluster))["metadata"]["name"])
         found = await KubeManagement(client, namespace, name).load_preflight()
         source = f"reading Secret {namespace}/{name}-preflight"
         if found is None:
@@ -157,7 +157,7 @@ def kubeconfig(context: Context, management: ManagementOptions, cluster: str | N
     from sealcluster.kube.management import KubeManagement  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     async def read(client: KubeClient, namespace: str) -> str:
-        name = str((await _object(client, namespace, cluster))["metadata"]["name"])
+        name = str((await find_object(client, namespace, cluster))["metadata"]["name"])
         found = await KubeManagement(client, namespace, name).load_kubeconfig()
         if found is None:
             raise TerminalError(
@@ -182,7 +182,7 @@ def annotate(
     """Annotates the object, which asks the operator for something, and acknowledges `lost` hosts. Returns namespace and name."""
 
     async def ask(client: KubeClient, namespace: str) -> str:
-        body = await _object(client, namespace, cluster)
+        body = await find_object(client, namespace, cluster)
         name, wanted = str(body["metadata"]["name"]), dict(annotations)
         if lost:
             _check_lost_hosts(body, lost)
@@ -242,7 +242,7 @@ def objects(context: Context, management: ManagementOptions, *, all_namespaces: 
 
 def _read(context: Context, management: ManagementOptions, cluster: str | None) -> Body:
     async def read(client: KubeClient, namespace: str) -> Body:
-        return await _object(client, namespace, cluster)
+        return await find_object(client, namespace, cluster)
 
     return _ask(context, management, read)
 
@@ -257,7 +257,7 @@ def _ask(context: Context, management: ManagementOptions, request: Callable[[Kub
     return context.environment.run(work())
 
 
-async def _object(client: KubeClient, namespace: str, cluster: str | None) -> Body:
+async def find_object(client: KubeClient, namespace: str, cluster: str | None) -> Body:
     """Returns the named SealCluster, or the only one in the namespace."""
     if cluster is not None:
         found = await client.find(SEALCLUSTERS, cluster, namespace)
@@ -273,7 +273,7 @@ async def _object(client: KubeClient, namespace: str, cluster: str | None) -> Bo
         remedy = f"name one of {', '.join(names)}" if names else "pass the namespace with -n"
         problem = "there are several" if names else "there are none"
         raise TerminalError(f"choosing a SealCluster in namespace {namespace}: {problem}", reason=Reason.INVALID_SPEC, remedy=remedy)
-    return await _object(client, namespace, names[0])
+    return await find_object(client, namespace, names[0])
 
 
 def selected_namespace(management: ManagementOptions) -> str:

@@ -8,6 +8,7 @@ from typing import Any
 
 from sealcluster.api import SealCluster
 from sealcluster.api.conditions import Reason
+from sealcluster.api.ssh import effective_ssh, jump_hosts
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
@@ -21,7 +22,8 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.generation import new_manager
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece
-from sealcluster.kube.secret_data import AGENT
+from sealcluster.kube.secret_data import AGENT, IDENTITY
+from sealcluster.ssh.user_config import host_config, user_file
 
 
 def hand_over(context: Context, records: Records, cluster: SealCluster, management: ManagementOptions, *, dry_run: bool) -> None:
@@ -87,6 +89,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     rows = [[piece.todo, piece.kind, f"{namespace}/{piece.name}", piece.what] for piece in pieces]
     show([f"{cluster.name} to {destination}", *columns(rows, "  ")])
     _print_operator_settings(records, cluster)
+    _warn_of_proxy_command(cluster)
     if dry_run:
         print_message("dry run: nothing was written")
         return
@@ -138,14 +141,34 @@ async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) ->
 
 
 def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> dict[str, str]:
-    """The operator has no ssh-agent."""
+    """Returns a Secret without the notes of the user's agent and key files, which the operator does not have."""
+    if IDENTITY in data and data.get("ssh-privatekey"):
+        print_message(
+            f"warning: the operator gets the first key in Secret {name} and the certificate beside it, but no other or renewed ones; "
+            f"if the hosts need another one, first run `sealcluster retry {cluster.name} --key FILE`"
+        )
     if AGENT in data:
         remedy = f"run `sealcluster retry {cluster.name} --key FILE` with a key that the hosts accept"
         if not (data.get("ssh-privatekey") or data.get("password")):
             text = f"handing over {cluster.name}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
             raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
         print_message(f"warning: the operator gets the key in Secret {name}, but none of ssh-agent; if the hosts need one, first {remedy}")
-    return {key: value for key, value in data.items() if key != AGENT}
+    return {key: value for key, value in data.items() if key not in (AGENT, IDENTITY)}
+
+
+def _warn_of_proxy_command(cluster: SealCluster) -> None:
+    """Prints a warning if a connection begins with a ProxyCommand."""
+    starts = set()
+    for host in cluster.spec.hosts:
+        ssh = effective_ssh(cluster.spec.ssh, host.ssh, host.port)
+        starts.add(next(((j.address, j.user, j.port) for j in jump_hosts(ssh.bastion)), (host.address, ssh.user, ssh.port)))
+    try:
+        address = next((start[0] for start in sorted(starts) if host_config(user_file(), *start).command), "")
+    except TerminalError as error:
+        print_message(f"warning: {error.message}")
+        return
+    if address:
+        print_message(f"warning: you reach {address} with a ProxyCommand; the operator runs none, and needs a route or spec.ssh.bastion")
 
 
 def _with_new_names(value: Any, new_names: dict[str, str]) -> Any:

@@ -8,7 +8,7 @@ from sealcluster.core.ports.hosts import Bastion, Credentials, Database, FactsQu
 from sealcluster.core.ports.images import Images, Progress, PullAuth
 from sealcluster.core.ports.pki import PKI, CertificatePolicy, Certs, NodeIdentity
 from sealcluster.core.ports.records import Backups, BackupTarget, Management, Records
-from sealcluster.core.ports.workload import ApiServer, DrainPods, Workload, Workloads
+from sealcluster.core.ports.workload import ApiServer, DrainPods, SshWay, Workload, Workloads
 
 __all__ = [
     "PKI",
@@ -34,6 +34,7 @@ __all__ = [
     "Progress",
     "PullAuth",
     "Records",
+    "SshWay",
     "Workload",
     "Workloads",
 ]

@@ -10,6 +10,7 @@ from typing import Protocol
 
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
+from sealcluster.core.identity import Identity
 from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
@@ -30,6 +31,8 @@ class Credentials:
     """OpenSSH user certificate for the key."""
     agent: str = ""
     """Socket of an ssh-agent whose keys are offered too. Only the command line sets it."""
+    identity: Identity = field(default_factory=Identity)
+    """More keys and certificates in the user's files. Only the command line sets it."""
     become: bool = True
     """Use sudo if the user is not root."""
     become_password: str | None = field(default=None, repr=False)
@@ -56,6 +59,8 @@ class Bastion:
     port: int
     credentials: Credentials
     keys: HostKeyPolicy
+    bastion: Bastion | None = None
+    """The jump host through which this one is reached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,8 +137,8 @@ class HostPort(Protocol):
         ...
 
     @property
-    def bastion_key(self) -> str:
-        """The same for the bastion. Empty if there is none, or before the first connection."""
+    def bastion_keys(self) -> tuple[str, ...]:
+        """The same for each jump host, beginning with the one next to the host."""
         ...
 
     async def facts(self, query: FactsQuery) -> HostFacts:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.ports.hosts import HostTarget
 from sealcluster.core.ports.pki import PKI
 
 
@@ -94,6 +95,16 @@ class Workload(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
+class SshWay:
+    """How to reach an API server through SSH."""
+
+    target: Callable[[], Awaitable[HostTarget]]
+    """Returns the host to log in to. It reads Secrets, so it is only called if the direct way fails."""
+    address: str
+    """Address of the API server as that host sees it."""
+
+
+@dataclass(frozen=True, slots=True)
 class ApiServer:
     """API server of a control-plane host."""
 
@@ -101,6 +112,7 @@ class ApiServer:
     """Empty for the control plane's own address, which moves from host to host."""
     address: str
     port: int
+    ssh: SshWay | None = field(default=None, compare=False)
 
 
 class Workloads(Protocol):
