@@ -77,6 +77,7 @@ def _values(name: str, file: Path, user: str, port: int) -> Values:
         from sealcluster.ssh.config_without_ssh import read_values  # noqa: PLC0415 - asyncssh is slow to load
 
         return read_values(name, file, user, port)
+    _refuse_carriage_returns(file)
     words = [*(("-l", user) if user else ()), *(("-p", str(port)) if port else ()), "--", name]
     usual = file == _file_of_account()  # ssh ignores $HOME
     values = _ask(program, [*(() if usual else ("-F", str(file))), *words], file)
@@ -89,6 +90,16 @@ def _values(name: str, file: Path, user: str, port: int) -> Values:
         wrapper.flush()
         named = _ask(program, ["-F", wrapper.name, *words], file)["user"] != [_NOBODY]
     return values if named else {**values, "user": []}
+
+
+def _refuse_carriage_returns(file: Path) -> None:
+    """Refuse a file whose lines end with a carriage return alone. ssh takes it for one line, which may be a comment."""
+    try:
+        data = file.read_bytes().strip()
+    except OSError as error:
+        raise unreadable(file, error.strerror or str(error)) from error
+    if b"\r" in data and b"\n" not in data:
+        raise unreadable(file, "its lines end with carriage returns, which ssh does not understand", "save it with Unix line breaks")
 
 
 def _account() -> pwd.struct_passwd:

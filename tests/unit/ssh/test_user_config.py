@@ -83,3 +83,9 @@ def test_a_byte_order_mark_never_leads_to_another_host(read, monkeypatch):
         read(content)
     monkeypatch.setenv("PATH", "")
     assert read(content) == M1
+
+
+@needs_ssh
+def test_a_file_that_ssh_takes_for_one_comment_is_refused(read):
+    with pytest.raises(TerminalError, match="carriage returns"):
+        read(f"# lab\n{HOST}".replace("\n", "\r"))
