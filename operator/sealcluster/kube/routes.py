@@ -53,7 +53,10 @@ class Route:
             return await (through_tunnel if self.tunnelled else direct)()
         except ServerDown:
             raise  # the way is still the right one
-        except BaseException:  # a request that runs out of time cancels this
+        except asyncio.CancelledError:  # the request ran out of time; a tunnel may only be slow because of an upload beside it
+            self.tunnelled = self.tunnelled or None
+            raise
+        except Exception:
             self.tunnelled = None
             raise
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any
@@ -14,13 +15,20 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
 from sealcluster.ssh.key_choice import offers
 
+log = logging.getLogger(__name__)
+
 
 def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     """Keyword arguments for `asyncssh.connect`. They turn off the agent, default keys and configuration files of the local machine."""
     keys: list[Any] = []
     others = credentials.agent or credentials.identity.keys
     if credentials.private_key and not (others and _locked(credentials)):
-        keys.append(_keypair(host, credentials))
+        try:
+            keys.append(_keypair(host, credentials))
+        except TerminalError as error:
+            if len(credentials.identity.keys) < 2:
+                raise
+            log.warning("%s; trying the other keys", error.message)
     if not keys and credentials.password is None and not others:
         raise TerminalError(
             f"logging in to host {host}: the credentials contain neither a private key nor a password",
@@ -62,7 +70,7 @@ async def offered_keys(host: str, credentials: Credentials, stored: Sequence[Any
         keys = await asyncio.to_thread(offers, credentials, stored or (), of_agent)
         if not keys and credentials.password is None:
             if not credentials.agent:
-                raise _unreadable(host, "it needs a passphrase")
+                _keypair(host, credentials)  # raises the reason why the first key is of no use
             text, remedy = f"asking ssh-agent for the key of host {host}: {cause}", "add the key with ssh-add, or pass --key FILE"
             raise TerminalError(text, reason=Reason.AUTHENTICATION_FAILED, host=host, remedy=remedy)
         yield keys or None
@@ -92,9 +100,15 @@ def _keypair(host: str, credentials: Credentials) -> Any:
     if not credentials.certificate:
         return key
     try:
-        return key, asyncssh.import_certificate(credentials.certificate)
-    except (asyncssh.KeyImportError, ValueError) as error:
-        raise _unreadable(host, "ssh-certificate is not an OpenSSH user certificate") from error
+        certificate = asyncssh.import_certificate(credentials.certificate)
+        if certificate.key.public_data != key.public_data:
+            raise ValueError("it certifies another key")
+    except ValueError as error:
+        if not credentials.identity.certificates:
+            raise _unreadable(host, "ssh-certificate is not an OpenSSH user certificate for this key") from error
+        log.warning("passing over the certificate beside the key for host %s: %s", host, error)  # as ssh does
+        return key
+    return key, certificate
 
 
 def _wrong_format(text: str) -> str:

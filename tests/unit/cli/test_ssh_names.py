@@ -139,7 +139,7 @@ def test_a_jump_host_keeps_its_own_key_beside_the_key_option(configured):
     configured(*words)
     spec = yaml.safe_load((configured.state / "default/cluster.yaml").read_text())["spec"]
     secret = json.loads((configured.state / f"default/secrets/{spec['ssh']['bastion']['credentialsSecretRef']['name']}.json").read_text())
-    assert json.loads(secret["ssh-identity"])["keys"] == [str(configured.folder / name) for name in ("given", ".ssh/third")]
+    assert json.loads(secret["ssh-identity"])["keys"] == [str(configured.folder / name) for name in (".ssh/third", "given")]
 
 
 def test_a_manifest_cannot_name_key_files(configured):
@@ -204,4 +204,13 @@ def test_a_cluster_behind_one_address_is_created_and_grows(cli):
     assert done.code == 0, done.err
     inventory = StateRecord.loads((cli.state / "default/state.json").read_text()).inventory
     assert [entry.node_ip for entry in inventory.values()] == ["10.0.0.11", "10.0.0.12", "10.0.0.13"]
-    assert "https://10.0.0.11:6443" in cli("kubeconfig").out
+    printed = cli("kubeconfig")
+    assert ("https://10.0.0.11:6443" in printed.out, "sealcluster proxy default" in printed.err) == (True, True)
+
+
+def test_pivot_warns_of_what_the_operator_will_lack(cli):
+    cli.machines("a")
+    assert cli.run().code == 0
+    (cli.folder / ".ssh").mkdir()
+    (cli.folder / ".ssh/config").write_text("Host 10.0.0.*\n  ProxyCommand nc %h %p\n")
+    assert "you reach 10.0.0.11 with a ProxyCommand" in cli("pivot", "default", "-n", "clusters", "--dry-run").err

@@ -1,7 +1,9 @@
 """Which keys a login offers."""
 
 import asyncssh
+import pytest
 
+from sealcluster.core.errors import TerminalError
 from sealcluster.core.identity import Identity
 from sealcluster.core.ports import Credentials
 from sealcluster.kube.secret_data import credentials
@@ -13,7 +15,7 @@ PRIVATE = KEY.export_private_key().decode()
 
 
 def offered(given):
-    return [pair.public_data for pair in offers(given, login_options("h1", given)["client_keys"], ())]
+    return [pair.public_data for pair in offers(given, login_options("h1", given)["client_keys"] or (), ())]
 
 
 def test_a_renewed_certificate_replaces_the_stored_one_while_its_file_exists(tmp_path):
@@ -40,3 +42,17 @@ def test_the_operator_takes_no_file_and_no_agent_that_a_secret_names():
     of_operator, of_command_line = credentials(data, "Secret", "1"), credentials(data, "Secret", "1", "")
     assert (of_operator.identity, of_operator.agent) == (Identity(), "")
     assert (of_command_line.identity, of_command_line.agent) == (identity, "/run/agent")
+
+
+def test_a_certificate_of_another_key_is_passed_over_beside_a_key_but_refused_in_a_secret(tmp_path):
+    stale = AUTHORITY.generate_user_certificate(AUTHORITY, "stale").export_certificate().decode()
+    beside = Identity((str(tmp_path / "key"),), (str(tmp_path / "key-cert.pub"),))
+    assert offered(Credentials(private_key=PRIVATE, certificate=stale, identity=beside)) == [KEY.public_data]
+    with pytest.raises(TerminalError, match="certificate for this key"):
+        offered(Credentials(private_key=PRIVATE, certificate=stale))
+
+
+def test_a_first_key_that_is_unreadable_does_not_hide_the_second(tmp_path):
+    (tmp_path / "second").write_text(PRIVATE)
+    identity = Identity((str(tmp_path / "first"), str(tmp_path / "second")))
+    assert offered(Credentials(private_key="rubbish", identity=identity)) == [KEY.public_data]

@@ -19,7 +19,7 @@ from sealcluster.kube.secret_data import AGENT, IDENTITY
 
 KNOWN_HOSTS = "known_hosts"
 """Key of the Secret for the text of --known-hosts."""
-DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa", "id_ed25519_sk", "id_ecdsa_sk")
+DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
 """Key files in ~/.ssh that are used if the user gives no credentials."""
 LOGIN_KEYS = ("ssh-privatekey", "password", AGENT)
 """Keys of a credentials Secret, of which at least one is needed."""

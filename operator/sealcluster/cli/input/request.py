@@ -74,7 +74,7 @@ def with_credentials(records: Records, request: Request) -> Request:
         print_message("using the keys of ssh-agent")
     for secret, identity in request.keys.own.items():
         passwords = {key: value for key, value in data.items() if key not in credentials.OF_ONE_KEY}
-        own = {key: value for key, value in {**records.secret(secret), **options}.items() if key in credentials.OF_ONE_KEY}
+        own = {key: value for key, value in {**records.secret(secret), **options}.items() if key == "passphrase"}
         found["Secret", secret] = credentials.with_keys({**passwords, **own}, identity)
     if not any(data.get(key) for key in credentials.LOGIN_KEYS) and not all(
         h.ssh and h.ssh.credentials_secret_ref for h in request.cluster.spec.hosts

@@ -63,9 +63,11 @@ def refer_to_keys(spec: Document, options: ClusterOptions, login: LoginOptions, 
 
 def _of_jump(jump: Target, of_host: Identity, login: LoginOptions) -> Identity | None:
     """Returns the keys for a jump host; None if those of the host are all that ssh would try."""
+    if login.key and not login.key.is_file():  # a pipe cannot be read again
+        return None
     given = (str(login.key.absolute()),) if login.key else ()
     if jump.identity.keys:
-        paths = (*given, *jump.identity.keys)
+        paths = (*jump.identity.keys, *given)
     else:
         first = given or of_host.keys
         paths = (*first, *default_keys()) if first else ()

@@ -8,7 +8,7 @@ from typing import Any
 
 from sealcluster.api import SealCluster
 from sealcluster.api.conditions import Reason
-from sealcluster.api.ssh import effective_ssh, jump_hosts
+from sealcluster.api.ssh import jump_hosts
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
@@ -145,7 +145,7 @@ def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> 
     if IDENTITY in data and data.get("ssh-privatekey"):
         print_message(
             f"warning: the operator gets the first key in Secret {name} and the certificate beside it, but no other or renewed ones; "
-            f"if the hosts need another one, first run `sealcluster retry {cluster.name} --key FILE`"
+            "if the hosts need another one, put it into the operator's Secret"
         )
     if AGENT in data:
         remedy = f"run `sealcluster retry {cluster.name} --key FILE` with a key that the hosts accept"
@@ -160,7 +160,7 @@ def _warn_of_proxy_command(cluster: SealCluster) -> None:
     """Prints a warning if a connection begins with a ProxyCommand."""
     starts = set()
     for host in cluster.spec.hosts:
-        ssh = effective_ssh(cluster.spec.ssh, host.ssh, host.port)
+        ssh = cluster.spec.ssh_settings(host)
         starts.add(next(((j.address, j.user, j.port) for j in jump_hosts(ssh.bastion)), (host.address, ssh.user, ssh.port)))
     try:
         address = next((start[0] for start in sorted(starts) if host_config(user_file(), *start).command), "")
