@@ -319,11 +319,8 @@ spec:
                                   address:
                                     description: IPv4 address or DNS name of the jump host.
                                     maxLength: 253
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                     type: string
-                                    x-kubernetes-validations:
-                                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
-                                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end
-                                        with a letter or digit
                                   port:
                                     default: 22
                                     description: 'Port of the SSH server on the jump host. Default: 22.'
@@ -334,11 +331,8 @@ spec:
                                     default: root
                                     description: 'Login name on the jump host. Default: root.'
                                     maxLength: 128
+                                    pattern: ^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\$?$
                                     type: string
-                                    x-kubernetes-validations:
-                                    - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
-                                      message: 'must be a login name: letters, digits and ''_'', and after the first character
-                                        also ''-'', ''.'' and ''@'''
                                   credentialsSecretRef:
                                     description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
                                       Default: the credentials of the host behind it.'
@@ -346,11 +340,8 @@ spec:
                                       name:
                                         description: Name of the Secret, in the namespace of the SealCluster.
                                         maxLength: 253
+                                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                         type: string
-                                        x-kubernetes-validations:
-                                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
-                                          message: must consist of lower-case letters, digits, '-' and '.', and begin and
-                                            end with a letter or digit
                                     required:
                                     - name
                                     type: object
@@ -566,11 +557,8 @@ spec:
                             address:
                               description: IPv4 address or DNS name of the jump host.
                               maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
-                              x-kubernetes-validations:
-                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
-                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
-                                  letter or digit
                             port:
                               default: 22
                               description: 'Port of the SSH server on the jump host. Default: 22.'
@@ -581,11 +569,8 @@ spec:
                               default: root
                               description: 'Login name on the jump host. Default: root.'
                               maxLength: 128
+                              pattern: ^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\$?$
                               type: string
-                              x-kubernetes-validations:
-                              - rule: self.matches("^[a-zA-Z0-9_][-a-zA-Z0-9_.@]*\\$?$")
-                                message: 'must be a login name: letters, digits and ''_'', and after the first character also
-                                  ''-'', ''.'' and ''@'''
                             credentialsSecretRef:
                               description: 'Secret with the credentials for the jump host, with the same keys as spec.ssh.credentialsSecretRef.
                                 Default: the credentials of the host behind it.'
@@ -593,11 +578,8 @@ spec:
                                 name:
                                   description: Name of the Secret, in the namespace of the SealCluster.
                                   maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
-                                  x-kubernetes-validations:
-                                  - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
-                                    message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
-                                      a letter or digit
                               required:
                               - name
                               type: object

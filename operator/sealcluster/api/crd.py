@@ -75,8 +75,8 @@ def _patterns_to_rules(schema: dict[str, Any]) -> None:
     """Replaces each pattern by a rule. The API server quotes a pattern in its refusal, and of a rule only the message."""
     if "pattern" in schema:
         schema[VALIDATIONS] = [_rule("self", schema.pop("pattern")), *schema.get(VALIDATIONS, [])]
-    # A rule for 16 long references of each image exceeds the cost that the API server allows.
-    fields = [field for name, field in schema.get("properties", {}).items() if name != "intermediateRefs"]
+    # A rule for 16 long references of each image, or for 7 more jump hosts of each host, exceeds the cost that the API server allows.
+    fields = [field for name, field in schema.get("properties", {}).items() if name not in ("intermediateRefs", "via")]
     for child in (*fields, schema.get("items"), schema.get("additionalProperties")):
         if child is not None:
             _patterns_to_rules(child)
