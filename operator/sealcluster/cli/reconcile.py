@@ -12,6 +12,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
+from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
@@ -209,6 +210,7 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     if report.ready:
         records.settle()
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
+        mention_proxy(cluster)
     elif not report.released:
         print_message(*_why_stopped(report))
     return report

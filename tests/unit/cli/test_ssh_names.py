@@ -201,7 +201,7 @@ def test_a_cluster_behind_one_address_is_created_and_grows(cli):
         cli.environment.model.network.forwarded["192.0.2.20", port] = machine.address
     assert cli.run(masters="192.0.2.20:2201", nodes="192.0.2.20:2202").code == 0
     done = cli("run", "--nodes", "192.0.2.20:2203")
-    assert done.code == 0, done.err
+    assert (done.code, "sealcluster proxy default" in done.err) == (0, True), done.err
     inventory = StateRecord.loads((cli.state / "default/state.json").read_text()).inventory
     assert [entry.node_ip for entry in inventory.values()] == ["10.0.0.11", "10.0.0.12", "10.0.0.13"]
     printed = cli("kubeconfig")

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import typer
 
-from sealcluster.api import SealClusterSpec
 from sealcluster.cli.context import make_context
-from sealcluster.cli.errors import print_message
+from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions
 from sealcluster.core.errors import TransientError
@@ -27,10 +26,5 @@ def kubeconfig(ctx: typer.Context, management: ManagementOptions, common: Common
         )
     typer.echo(text, nl=False)
     applied = records.applied_if_readable()
-    if applied is not None and _is_indirect(applied.spec):
-        print_message(f"note: if only SSH reaches the hosts, kubectl needs `sealcluster proxy {records.name}`")
-
-
-def _is_indirect(spec: SealClusterSpec) -> bool:
-    """Returns True if SSH reaches a control-plane host through a jump host or a forwarded port."""
-    return any(host.forwarded or spec.ssh_settings(host).bastion for host in spec.control_plane())
+    if applied is not None:
+        mention_proxy(applied)
