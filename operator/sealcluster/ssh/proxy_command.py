@@ -40,7 +40,7 @@ class ProxyCommand:
             with theirs:
                 words = [os.environ.get("SHELL") or "/bin/sh", "-c", f"exec {self.text}"]
                 end = theirs.fileno()
-                process = subprocess.Popen(words, stdin=end, stdout=end)  # noqa: ASYNC220 - the user's own command; no wait
+                process = subprocess.Popen(words, stdin=end, stdout=end)  # noqa: ASYNC220 - no wait  # nosec B603  # the user wrote it
         except OSError:
             ours.close()
             raise

@@ -117,7 +117,7 @@ def _file_of_account() -> Path:
 def _ask(program: str, words: Sequence[str], file: Path) -> Values:
     command = [program, "-G", "-T", *words]
     try:
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=SECONDS, check=False)
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=SECONDS, check=False)  # nosec B603  # no shell
     except (OSError, subprocess.TimeoutExpired) as error:
         raise unreadable(file, str(error)) from error
     if done.returncode != 0:
