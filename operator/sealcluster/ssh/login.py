@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any
 
 import asyncssh
@@ -11,14 +13,23 @@ import asyncssh
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
+from sealcluster.ssh.key_choice import offers
+
+log = logging.getLogger(__name__)
 
 
 def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     """Keyword arguments for `asyncssh.connect`. They turn off the agent, default keys and configuration files of the local machine."""
     keys: list[Any] = []
-    if credentials.private_key and not (credentials.agent and _locked(credentials)):
-        keys.append(_keypair(host, credentials))
-    if not keys and credentials.password is None and not credentials.agent:
+    others = credentials.agent or credentials.identity.keys
+    if credentials.private_key and not (others and _locked(credentials)):
+        try:
+            keys.append(_keypair(host, credentials))
+        except TerminalError as error:
+            if len(credentials.identity.keys) < 2:
+                raise
+            log.warning("%s; trying the other keys", error.message)
+    if not keys and credentials.password is None and not others:
         raise TerminalError(
             f"logging in to host {host}: the credentials contain neither a private key nor a password",
             reason=Reason.AUTHENTICATION_FAILED,
@@ -28,7 +39,7 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
     return {
         "username": credentials.user,
         "password": credentials.password,
-        "client_keys": keys,
+        "client_keys": keys or None,  # for an empty list, asyncssh loads the keys in ~/.ssh
         "agent_path": None,
         "config": None,
         "gss_host": None,
@@ -38,20 +49,31 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
 
 
 @asynccontextmanager
-async def agent_keys(host: str, credentials: Credentials) -> AsyncIterator[Sequence[Any]]:
-    """The keys of the user's ssh-agent, which signs with them inside this context. It is not forwarded to the host."""
-    if not credentials.agent:
-        yield ()
+async def offered_keys(host: str, credentials: Credentials, stored: Sequence[Any] | None) -> AsyncIterator[Sequence[Any] | None]:
+    """The `client_keys` of `login_options`, with those of the user's files and agent.
+
+    The agent signs inside this context. It is not forwarded to the host.
+    """
+    if not credentials.agent and not credentials.identity.keys:
+        yield stored
         return
-    async with asyncssh.SSHAgentClient(credentials.agent) as agent:
-        try:
-            keys, cause = await agent.get_keys(), "it has no keys"
-        except (OSError, ValueError) as error:
-            keys, cause = (), str(error)
-        if not keys and credentials.password is None and (not credentials.private_key or _locked(credentials)):
+    async with AsyncExitStack() as stack:
+        of_agent: Sequence[asyncssh.SSHKeyPair] = ()
+        cause = ""
+        if credentials.agent:
+            agent = await stack.enter_async_context(asyncssh.SSHAgentClient(credentials.agent))
+            try:
+                of_agent = await agent.get_keys()
+                cause = "it has none of the keys that IdentityFile names" if of_agent else "it has no keys"
+            except (OSError, ValueError) as error:
+                cause = str(error)
+        keys = await asyncio.to_thread(offers, credentials, stored or (), of_agent)
+        if not keys and credentials.password is None:
+            if not credentials.agent:
+                _keypair(host, credentials)  # raises the reason why the first key is of no use
             text, remedy = f"asking ssh-agent for the key of host {host}: {cause}", "add the key with ssh-add, or pass --key FILE"
             raise TerminalError(text, reason=Reason.AUTHENTICATION_FAILED, host=host, remedy=remedy)
-        yield keys
+        yield keys or None
 
 
 def _locked(credentials: Credentials) -> bool:
@@ -78,9 +100,15 @@ def _keypair(host: str, credentials: Credentials) -> Any:
     if not credentials.certificate:
         return key
     try:
-        return key, asyncssh.import_certificate(credentials.certificate)
-    except (asyncssh.KeyImportError, ValueError) as error:
-        raise _unreadable(host, "ssh-certificate is not an OpenSSH user certificate") from error
+        certificate = asyncssh.import_certificate(credentials.certificate)
+        if certificate.key.public_data != key.public_data:
+            raise ValueError("it certifies another key")
+    except ValueError as error:
+        if not credentials.identity.certificates:
+            raise _unreadable(host, "ssh-certificate is not an OpenSSH user certificate for this key") from error
+        log.warning("passing over the certificate beside the key for host %s: %s", host, error)  # as ssh does
+        return key
+    return key, certificate
 
 
 def _wrong_format(text: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import typer
 
 from sealcluster.cli.context import make_context
+from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions
 from sealcluster.core.errors import TransientError
@@ -24,3 +25,6 @@ def kubeconfig(ctx: typer.Context, management: ManagementOptions, common: Common
             remedy="wait until the control plane runs; `sealcluster status` shows the progress",
         )
     typer.echo(text, nl=False)
+    applied = records.applied_if_readable()
+    if applied is not None:
+        mention_proxy(applied)
