@@ -37,7 +37,7 @@ _PLAIN_FLAG = re.compile(r"--[-\w]+=[-+\w.,:/=<%@*]*", re.ASCII)
 """A flag that neither systemd nor a shell reads as anything else."""
 _CRI = ("cri", "io.containerd.grpc.v1.cri", "io.containerd.cri.v1.runtime", "io.containerd.cri.v1.images")
 """Sections of the CRI plugin in the three versions of containerd's configuration."""
-_SECRET = re.compile(r"auth|header|password|token|env", re.IGNORECASE)
+_SECRET = re.compile(r"auth|header|pass|token|secret|credential|key|env", re.IGNORECASE)
 
 
 @dataclass(frozen=True)

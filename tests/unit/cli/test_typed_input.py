@@ -136,6 +136,8 @@ def test_a_slip_gets_a_sentence(read, text, says):
 def test_every_pattern_of_the_spec_has_a_sentence():
     spec = crd()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
     del spec["properties"]["images"]["items"]["properties"]["intermediateRefs"]  # too costly for a rule
+    for owner in (spec, spec["properties"]["hosts"]["items"]):
+        del owner["properties"]["ssh"]["properties"]["bastion"]["properties"]["via"]  # the same
     assert '"pattern":' not in json.dumps(spec), "the API server would quote it"
     sentences = set(re.findall(r'"rule": "self\.matches\(.*?\)", "message": "([^"]*)"', json.dumps(spec)))
     assert len(sentences) > 10

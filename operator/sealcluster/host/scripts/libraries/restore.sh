@@ -24,6 +24,7 @@ read_manifest() {
 	[ -n "$member" ] && [ -n "$peer" ] && [ "$data" != "$R" ] ||
 		fail "$doing: $1 lacks --name, --initial-advertise-peer-urls or --data-dir"
 	# After a restore by hand, the pod often has another directory of the host at that path.
+	# shellcheck disable=SC2013 # kubeadm's paths are words
 	for point in $(sed -n 's/^[ -]*mountPath: *//p' "$1"); do
 		case "$data/ $wal/" in
 		"$R$point"/* | *" $R$point"/*)

@@ -60,6 +60,7 @@ for file in "$R/var/lib/kubelet/kubeadm-flags.env" "$R/var/lib/kubelet/config.ya
 	show "$file"
 done
 section kubelet
+# shellcheck disable=SC2013 # these paths are words
 for file in $(grep -l -s -x kubelet "$R"/proc/[0-9]*/comm); do
 	# A container may run a kubelet of its own.
 	[ "$(readlink "${file%comm}ns/pid")" != "$(readlink "$R/proc/1/ns/pid")" ] || { tr '\000' '\n' <"${file%comm}cmdline" && break; }
