@@ -18,6 +18,13 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 
 IMAGE = f"kubernetes:{KUBERNETES}"
 AUTHORITIES = {"apiserver": "ca", "etcd/peer": "etcd/ca", "etcd/server": "etcd/ca"}
+INSTALLATION = """
+dpkg-query -W kubelet containerd
+dpkg --verify kubelet containerd
+systemctl show -p FragmentPath -p Environment -p UnitFileState kubelet containerd
+ls /etc/systemd/system/kubelet.service.d/10-* /usr/bin/kubernetes-* 2>/dev/null
+cat /etc/containerd/config.toml
+"""
 
 
 def certificates(machines):
@@ -78,15 +85,13 @@ def test_a_host_whose_init_script_fails_is_ready_as_it_was_and_no_network_alarm_
     here.told("the probes", lambda: is_ready_without_alarm(here) and here.condition("NetworkHealthy")["status"] == "True", 180)
     assert here.condition("NetworkHealthy")["message"] == "nothing is proven broken on 2 hosts"
 
-    installation = "dpkg-query -W kubelet containerd; dpkg --verify kubelet containerd; systemctl cat kubelet containerd; cat /etc/containerd/config.toml"
-    before, former = worker.exec(installation).stdout, runtimes(cluster)["m2"]
+    before, former = worker.exec(INSTALLATION).stdout.decode().splitlines(), runtimes(cluster)["m2"]
     worker.exec("touch /etc/broken")
     document["spec"]["images"] = [{"name": "kubernetes", "ref": here.site.registry.ref(IMAGE)}]
     document["spec"]["configs"] = [{"path": "scripts/init.sh", "strategy": "append", "data": "[ ! -e /etc/broken ]\n"}]
     here.apply(document)
     here.told("the failure", lambda: is_ready_without_alarm(here) or here.host("m2").get("reason") == "ScriptFailed", 900)
-    assert worker.exec(installation).stdout == before
-    assert worker.exec("systemctl is-enabled kubelet containerd").stdout.split() == [b"enabled"] * 2
+    assert worker.exec(INSTALLATION).stdout.decode().splitlines() == before
     cluster.kubectl("run", "afterwards", "--image=mirror.example:5000/hello:v1", "--overrides", '{"spec": {"nodeName": "m2"}}')
     cluster.kubectl("wait", "--for=condition=Ready", "--timeout=120s", "pod/afterwards", "node/m2", timeout=130)
     assert runtimes(cluster)["m2"] == former != runtimes(cluster)["m1"]

@@ -189,9 +189,7 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
         setattr(kube, name, copy.deepcopy(value))
     cluster_id = hashlib.sha256(run.job.digest.encode()).hexdigest()[:16]
     kube.etcd = EtcdCluster(cluster_id, kube.etcd.alive, version=_minor(_image_in(machine.aside["etcd.yaml"])))
-    member = kube.etcd.found(
-        machine.owner.name if machine.owner else "", f"https://{machine.peer_address or machine.address}:2380", machine.name
-    )
+    member = kube.etcd.found(machine.owner.name if machine.owner else "", machine.peer_url, machine.name)
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
     machine.prepared, machine.restores = None, machine.restores | {run.job.digest}
     _start_pods(run)
@@ -202,7 +200,7 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
     """Start etcd as a new member. Each minor version of Kubernetes has another one of etcd here."""
     machine = run.machine
     kube = run.model.control_planes.of(machine)
-    url = f"https://{machine.peer_address or machine.address}:2380"
+    url = machine.peer_url
     known = {m.peer_url: m for m in kube.etcd.members.values()} if kube is not None else {}
     if kube is None or url not in known or {peer for _, peer in op.members} != set(known):
         raise Failed(1, "etcd: error validating peerURLs: member count is unequal")

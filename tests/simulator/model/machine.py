@@ -225,6 +225,11 @@ class Machine:
         flags = self.files.text(KUBELET_FLAGS)
         return flags.removeprefix("--node-ip=").split(",") if flags else []
 
+    @property
+    def peer_url(self) -> str:
+        """The URL in its static pod of etcd."""
+        return f"https://{self.peer_address or (*self.node_ips, self.address)[0]}:2380"
+
     def change_host_key(self) -> None:
         """Create another host key, as a reinstallation does."""
         self.host_keys += 1
