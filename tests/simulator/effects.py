@@ -33,7 +33,7 @@ from sealcluster.core.ports import (
     Hosts,
     HostTarget,
     Management,
-    Progress,
+    OnStored,
     PullAuth,
     Records,
     Workload,
@@ -150,6 +150,10 @@ class _CountedHost:
     def bastion_key(self) -> str:
         return self._inner.bastion_key
 
+    @property
+    def parallel_sends(self) -> int:
+        return self._inner.parallel_sends
+
     async def facts(self, query: FactsQuery) -> HostFacts:
         return await self._effects.read(lambda: self._inner.facts(query))
 
@@ -169,9 +173,9 @@ class _CountedHost:
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         return await self._effects.read(lambda: self._inner.read_files(paths, cluster_id))
 
-    async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
+    async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = lambda _count: None) -> int:
         name = f"{self._name}: send {digest[:8]}"
-        return await self._effects.change(name, lambda: self._inner.send(digest, source, cluster_id, progress))
+        return await self._effects.change(name, lambda: self._inner.send(digest, source, cluster_id, on_stored))
 
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         return await self._effects.read(lambda: self._inner.missing(digests, tree))

@@ -110,6 +110,11 @@ class Action:
         return f"{self.host}/{self.parallel}" if self.parallel else self.host
 
 
+def host_of_queue(queue: str) -> str:
+    """Return the host whose actions run in this queue; empty for the cluster as a whole."""
+    return "" if queue.startswith("cluster:") else queue.partition("/")[0]
+
+
 def action_key(phase: str, host: str, kind: ActionType, subject: str = "") -> str:
     """Key of an action that need not exist: to look it up among running actions and failures."""
     return f"{phase}/{host}/{kind.name}{'/' + subject if subject else ''}"

@@ -7,6 +7,7 @@ import copy
 import hashlib
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
@@ -19,10 +20,11 @@ from sealcluster.core.ops import OWN_FAILURE, PIECE, Job, JobResult, Pieces, Put
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.state_store import StateStore
+from sealcluster.engine.upload_meter import UploadMeter
 
-SENDS_PER_HOST = 2
 HOPELESS = 65
 """Exit code of an installation of packages that another attempt will not mend."""
 FENCE = "fence"
@@ -136,17 +138,25 @@ class Executor:
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
         """Send parts and blobs to the host's store."""
         port = self._observer.port(host)
-        slots = asyncio.Semaphore(SENDS_PER_HOST)
+        slots = asyncio.Semaphore(port.parallel_sends)
+        meter = UploadMeter(self._sizes(digests), progress, monotonic)
 
         async def one(digest: str) -> int:
             async with slots, self._images.open_part(digest) as path:
-                return await port.send(digest, path, self._state_store.state.cluster_id, progress)
+                meter.expect(digest, path.stat().st_size)
+                return await port.send(digest, path, self._state_store.state.cluster_id, partial(meter.stored, digest))
 
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(one(d)) for d in dict.fromkeys(digests)]
         if progress is not None and tasks:
             progress("")  # the action goes on, and people would read the finished upload as its step
         return sum(t.result() for t in tasks)
+
+    def _sizes(self, digests: Sequence[str]) -> dict[str, int]:
+        """Return the sizes of those parts and blobs that belong to an image. A snapshot of etcd belongs to none."""
+        images = (image for several in (*self._observer.images.values(), *self._observer.intermediate.values()) for image in several)
+        known = {part.digest: part.size for image in images for part in (*image.parts, *image.registry.blobs)}
+        return {digest: known[digest] for digest in digests if digest in known}
 
     async def missing(self, host: str, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Return the digests that the host lacks."""

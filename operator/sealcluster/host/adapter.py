@@ -6,18 +6,20 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
+from weakref import WeakValueDictionary
 
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult
-from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, Progress
+from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
 from sealcluster.host import packages, transfer
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
 from sealcluster.host.look import look_script, parse_look
 from sealcluster.host.scripts import Layout, nonce
+from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS, Uplink
 from sealcluster.ssh.channel import Clock
 from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.pool import Pool
@@ -31,6 +33,9 @@ An operator of 2,000 hosts must not keep larger answers in memory."""
 COMMAND = 'text=$(cat) && eval "$text" 2>&1 </dev/null'
 """Reads the command text from standard input, then runs it with an empty standard input."""
 
+_UPLINKS: WeakValueDictionary[Connection, Uplink] = WeakValueDictionary()
+"""Ports of the same connection share its uplink. It goes with the last port that has sent something."""
+
 
 class SshHost:
     """One host over SSH, see `core.ports.HostPort`. `name` is the host's name in error messages."""
@@ -38,6 +43,7 @@ class SshHost:
     def __init__(self, name: str, connection: Connection, layout: Layout, timeouts: JobTimeouts) -> None:
         self._name, self._connection, self._layout = name, connection, layout
         self._jobs = JobRunner(connection, layout, timeouts)
+        self._uplink: Uplink | None = None
 
     def __repr__(self) -> str:
         return f"SshHost({self._name} at {self._connection.where})"
@@ -56,6 +62,11 @@ class SshHost:
     def commands(self) -> int:
         """Number of SSH commands sent to this host so far."""
         return self._connection.commands
+
+    @property
+    def parallel_sends(self) -> int:
+        """Number of parts that should travel side by side."""
+        return FAR_UPLOADS if self._connection.spares.distant else NEAR_UPLOADS
 
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Gather facts in one round trip; changes nothing on the host."""
@@ -117,9 +128,10 @@ class SshHost:
         """Read small files from a host of this cluster."""
         return await transfer.read_files(self._connection, self._layout, paths, cluster_id)
 
-    async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
-        """Upload one content part to the store of a host of this cluster. Returns the number of bytes sent."""
-        return await transfer.send(self._connection, self._layout, digest, source, cluster_id, progress)
+    async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = lambda _count: None) -> int:
+        """Upload one content part to the store of a host of this cluster. Returns the number of bytes that the host lacked."""
+        self._uplink = _UPLINKS.setdefault(self._connection, Uplink())
+        return await transfer.send(self._connection, self._layout, self._uplink, digest, source, cluster_id, on_stored)
 
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Digests of the given ones that are missing on the host."""

@@ -1,4 +1,4 @@
-"""Uploads content parts to a host's store (one at a time, resumable, verified on the host), and reads snapshots of etcd and keys from it."""
+"""Uploads content parts to a host's store (resumable, verified on the host), and reads snapshots of etcd and keys from it."""
 
 from __future__ import annotations
 
@@ -11,34 +11,36 @@ from pathlib import Path
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TransientError
-from sealcluster.core.ports import Database, Fence, Progress
+from sealcluster.core.ports import Database, Fence, OnStored
 from sealcluster.host.host_records import is_digest
 from sealcluster.host.linux import number
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, text, unclaimed
 from sealcluster.host.scripts import Layout, program
+from sealcluster.host.uplink import FAR_UPLOADS, Uplink
+from sealcluster.host.upload import Upload
 from sealcluster.ssh.channel import Channel
-from sealcluster.ssh.connection import INPUT_BLOCK, Connection
+from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.redact import decode_printable
-
-READ = 16 * INPUT_BLOCK
-"""Bytes per read of the local file, in a thread."""
 
 LONGEST_READ = 3600.0
 """Seconds within which a snapshot must be read."""
 
-SLOWEST = 256 << 10
-"""Bytes per second; a slower link counts as broken."""
+SLOWEST = (512 << 10) // FAR_UPLOADS
+"""Bytes per second of each upload that shares a link; a slower link counts as broken."""
 
 
-async def send(connection: Connection, layout: Layout, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
+async def send(
+    connection: Connection, layout: Layout, uplink: Uplink, digest: str, source: Path, cluster_id: str, on_stored: OnStored
+) -> int:
     """See `core.ports.HostPort.send`."""
     _check([digest])
     size = (await asyncio.to_thread(source.stat)).st_size
     host, doing = connection.name, f"sending part {digest[:12]}"
     script = program("send", {"R": layout.prefix, "cluster": cluster_id, "digest": digest, "size": size})
-    async with connection.open(script, within=120 + size / SLOWEST, doing=doing) as channel:
+    async with uplink.slots, connection.open(script, within=120 + size / SLOWEST, doing=doing) as channel:
         verb, *words = (await _answer(connection, channel, doing)).split(" ")
         if verb == "have":
+            on_stored(size)
             return 0
         _check_owner(verb, words, doing, host)
         if verb == "busy":
@@ -46,8 +48,9 @@ async def send(connection: Connection, layout: Layout, digest: str, source: Path
         offset = number(words[0]) if words else None
         if offset is None or offset > size:
             raise TransientError(f"{doing} to host {host}: unexpected answer {verb[:40]!a}", host=host)
-        await _upload(channel, source, offset, size, f"sending {digest[:12]}", progress)
-        verb, *words = (await _answer(connection, channel, doing)).split(" ")
+        on_stored(offset)
+        verdict = await Upload(channel, uplink, has_gzip="gzip" in words).run(source, offset, size, on_stored)
+        verb, *words = _decoded(connection, channel, doing, verdict).split(" ")
     if verb == "stored":
         return size - offset
     if verb == "short" and words:
@@ -137,7 +140,11 @@ def _check(digests: Sequence[str]) -> None:
 
 
 async def _answer(connection: Connection, channel: Channel, doing: str) -> str:
-    line = await channel.line()
+    return _decoded(connection, channel, doing, await channel.line())
+
+
+def _decoded(connection: Connection, channel: Channel, doing: str, line: bytes | None) -> str:
+    """Return the line as text. Without one, raise the reason why the channel has closed."""
     if line is not None:
         return decode_printable(line)
     connection.require_started(channel, doing)
@@ -145,18 +152,3 @@ async def _answer(connection: Connection, channel: Channel, doing: str) -> str:
     raise TransientError(
         f"{doing} on host {connection.name}: {stderr or 'connection lost'}", reason=Reason.HOST_UNREACHABLE, host=connection.name
     )
-
-
-async def _upload(channel: Channel, source: Path, offset: int, size: int, doing: str, progress: Progress | None) -> None:
-    reported_tenth = -1
-    with await asyncio.to_thread(source.open, "rb") as file:
-        file.seek(offset)
-        while block := await asyncio.to_thread(file.read, READ):
-            view = memoryview(block)
-            for at in range(0, len(block), INPUT_BLOCK):
-                await channel.write(bytes(view[at : at + INPUT_BLOCK]))
-            offset += len(block)
-            if progress is not None and size > 8 * READ and (tenth := offset * 10 // size) != reported_tenth:
-                reported_tenth = tenth
-                progress(f"{doing}: {offset >> 20} of {size >> 20} MiB")
-    channel.end_input()

@@ -153,7 +153,7 @@ class DistributeRootfs(Phase):
         if missing and registry and offered and next_intermediate(view, host) is None and self._can_download(view, host, registry):
             await context.executor.run(host.name, _fetch_job(view, host, missing), reason=Reason.REGISTRY_FAILED)
         else:
-            await context.executor.send(host.name, missing)
+            await context.executor.send(host.name, missing, context.progress)
         await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
 
     async def _install(self, context: Context, view: ClusterView, host: HostView) -> None:

@@ -100,15 +100,24 @@ class Channel(asyncssh.SSHClientSession[bytes]):
 
     # Methods for callers ----------------------------------------------------------------------------------------------------------
 
+    @property
+    def closed(self) -> bool:
+        """Whether the command has ended or the connection is lost."""
+        return self._closed
+
     async def write(self, data: bytes) -> None:
         """Send input; waits while the send buffer is full. Drops input for a command that has ended: its exit code tells the reason."""
         await self._writable.wait()
+        self.send(data)
+        await self._writable.wait()
+
+    def send(self, data: bytes) -> None:
+        """Send input as `write` does, but without waiting."""
         if not self._closed and self._chan is not None:
             try:
                 self._chan.write(data)
             except (BrokenPipeError, OSError):
                 return
-            await self._writable.wait()
 
     def end_input(self) -> None:
         """Send end-of-file."""

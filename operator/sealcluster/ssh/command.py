@@ -19,6 +19,8 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 _ESCAPES = {code: f"\\{code:03o}" for code in (*range(1, 32), *b"!%'\\", *range(127, 256))} | {9: "\\t", 10: "\\n"}
 _RUN = 'eval "shift; $(printf "$1")"'
+_WAIT = 'IFS= read -r script || exit 0; eval "unset script; $(printf "$script")"'
+"""Runs the script in the first line of the input. `read` leaves the rest of the input unread, and fails for a line that is cut off."""
 _IN_ENGLISH = """/bin/sh -c 'export LC_ALL=C; exec "$@"' sh"""
 """sudo's refusal for want of a terminal is only recognised in English. `env` in Rust would take sudo's -S for its own."""
 
@@ -32,7 +34,12 @@ def quote(value: str) -> str:
 
 def _for_any_shell(script: str) -> str:
     """A command that runs the script with /bin/sh. POSIX shells, tcsh and fish all read it alike."""
-    return f"/bin/sh -c {quote(_RUN)} sh {quote(script.encode().decode('latin-1').translate(_ESCAPES))}"
+    return f"/bin/sh -c {quote(_RUN)} sh {quote(_as_format(script))}"
+
+
+def _as_format(script: str) -> str:
+    """Return one line that `printf` turns into the script."""
+    return script.encode().decode("latin-1").translate(_ESCAPES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,13 +78,32 @@ def compose(script: str, become: Become, *, terminal: bool = False, size: int | 
     terminal is in raw mode would be altered or flushed by sudo, so callers wait for `ready`.
     """
     nonce = secrets.token_hex(8)
-    asks = become.sudo and become.password is not None
-    body = f"printf '\\n@@{nonce}\\n'\nPATH={quote(path)} LC_ALL=C; export PATH LC_ALL; umask 077\n{script}"
+    body = _marked(script, f"@@{nonce}", path)
     if terminal:
         body = "exec 2>/dev/null\n" + body
         if size is not None:
             body = f"head -c {size} | /bin/sh -c {quote(body)}"
         body = f"stty raw -echo && printf '\\n!!{nonce}\\n'\n{body}"
+    return _as_root(body, become, nonce, says_ready=terminal)
+
+
+def compose_spare(become: Become) -> Command:
+    """The command line of a shell without a terminal that prints `ready`, and then waits for `script_line`."""
+    nonce = secrets.token_hex(8)
+    return _as_root(f"printf '\\n!!{nonce}\\n'\n{_WAIT}", become, nonce, says_ready=True)
+
+
+def script_line(script: str, spare: Command, path: str = PATH) -> bytes:
+    """The input that makes this waiting shell run the script. The script's own input follows it."""
+    return _as_format(_marked(script, spare.mark.decode(), path)).encode() + b"\n"
+
+
+def _marked(script: str, mark: str, path: str) -> str:
+    return f"printf '\\n{mark}\\n'\nPATH={quote(path)} LC_ALL=C; export PATH LC_ALL; umask 077\n{script}"
+
+
+def _as_root(body: str, become: Become, nonce: str, *, says_ready: bool) -> Command:
+    asks = become.sudo and become.password is not None
     line = _for_any_shell(body)
     if become.sudo:
         sudo = f"sudo -S -p '??{nonce}'" if asks else "sudo -n"
@@ -86,5 +112,5 @@ def compose(script: str, become: Become, *, terminal: bool = False, size: int | 
         f"exec {line}",
         f"@@{nonce}".encode(),
         f"??{nonce}".encode() if asks else b"",
-        f"!!{nonce}".encode() if terminal else b"",
+        f"!!{nonce}".encode() if says_ready else b"",
     )

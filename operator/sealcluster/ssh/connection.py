@@ -14,11 +14,12 @@ import asyncssh
 
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.ssh.channel import STDERR_LIMIT, Channel, Clock, TooMuchOutput
-from sealcluster.ssh.command import PATH, Become, Command, compose
+from sealcluster.ssh.command import PATH, Become, Command, compose, compose_spare, script_line
 from sealcluster.ssh.errors import LINK_ERRORS, connection_lost, no_shell, output_limit_exceeded, sudo_refused, unreachable
 from sealcluster.ssh.link import Link
 from sealcluster.ssh.redact import Redactor, decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
+from sealcluster.ssh.spare_shells import Shell, SpareShells
 
 INPUT_BLOCK = 255 << 10
 BUSY_PAUSE = 0.2
@@ -62,6 +63,7 @@ class Connection:
         self._sudo_needs_no_terminal = False
         """True if sudo has accepted a command without a terminal. Then no command needs one."""
         self._channels = asyncio.Semaphore(settings.channels)
+        self.spares = SpareShells(settings, self._start_spare)
         c = target.credentials
         self.redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password))
 
@@ -90,6 +92,7 @@ class Connection:
 
     async def close(self) -> None:
         """Close now; the next use connects again."""
+        self.spares.discard()
         await self.link.close()
 
     async def execute(
@@ -152,35 +155,40 @@ class Connection:
                     if not terminal and await self._wants_terminal(channel):
                         self._terminal = True
                         channel = await self._start(script, doing, size, True)
+                    self.spares.began(self.link.live if self._needs_no_terminal else None)
                     try:
                         yield channel
                     finally:
+                        self.spares.ended()
                         channel.abort()
             except TooMuchOutput:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None
             except TimeoutError:
                 raise unreachable(self.name, self.where, f"{doing} did not finish within {within:g} s") from None
 
+    @property
+    def _needs_no_terminal(self) -> bool:
+        return not self._become.sudo or self._sudo_needs_no_terminal
+
     async def _wants_terminal(self, channel: Channel) -> bool:
         """Whether sudo refused because there is no terminal."""
-        if not self._become.sudo or self._sudo_needs_no_terminal:
+        if self._needs_no_terminal:
             return False
         await channel.wait_before_start(lambda: False)
         self._sudo_needs_no_terminal = channel.started_at is not None
         return channel.started_at is None and b"you must have a tty" in channel.stderr
 
     async def _start(self, script: str, doing: str, size: int | None, terminal: bool) -> Channel:
-        command = compose(script, self._become, terminal=terminal, size=size, path=self._path)
-        settings = self._settings
-
-        def session() -> Channel:
-            return Channel(command.mark, self._clock, settings.output_limit, settings.noise_limit)
-
         retried = False
         while True:
             live = await self.link.connected()
+            if (spare := await self.spares.take(live)) is not None:
+                self._count_command()
+                spare[0].send(script_line(script, spare[1], self._path))
+                return spare[0]
+            command = compose(script, self._become, terminal=terminal, size=size, path=self._path)
             try:
-                _, made = await live.create_session(session, command.line, encoding=None, term_type="dumb" if terminal else None)
+                channel = await self._session(live, command, terminal=terminal)
             except LINK_ERRORS as error:
                 # No command ran yet, so a retry is safe.
                 if isinstance(error, asyncssh.ChannelOpenError) and not live.is_closed() and self.link.shared:
@@ -191,11 +199,34 @@ class Connection:
                     raise connection_lost(self.name, doing) from error
                 retried = True
                 continue
-            channel = cast(Channel, made)
-            self.commands += 1
-            self._counters.commands += 1
+            self._count_command()
             await self._answer_sudo(channel, command)
             return channel
+
+    def _count_command(self) -> None:
+        self.commands += 1
+        self._counters.commands += 1
+
+    async def _session(self, live: asyncssh.SSHClientConnection, command: Command, *, terminal: bool) -> Channel:
+        """Open a channel and start the command in it."""
+        began, settings = time.monotonic(), self._settings
+
+        def session() -> Channel:
+            self.spares.measured(time.monotonic() - began)  # the host has confirmed the channel
+            return Channel(command.mark, self._clock, settings.output_limit, settings.noise_limit)
+
+        _, made = await live.create_session(session, command.line, encoding=None, term_type="dumb" if terminal else None)
+        return cast(Channel, made)
+
+    async def _start_spare(self, live: asyncssh.SSHClientConnection) -> Shell:
+        command = compose_spare(self._become)
+        channel = await self._session(live, command, terminal=False)
+        try:
+            await self._answer_sudo(channel, command)
+        except asyncio.CancelledError:
+            channel.abort()
+            raise
+        return channel, command
 
     async def _answer_sudo(self, channel: Channel, command: Command) -> None:
         """Answer sudo's password prompt once, then wait until the terminal is ready."""

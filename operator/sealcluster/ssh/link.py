@@ -46,6 +46,11 @@ class Link:
         return self._live is not None and not self._live.is_closed()
 
     @property
+    def live(self) -> asyncssh.SSHClientConnection | None:
+        """The connection, if it is open."""
+        return self._live if self.alive else None
+
+    @property
     def shared(self) -> bool:
         """Whether more than one caller uses the connection now."""
         return self._users > 1

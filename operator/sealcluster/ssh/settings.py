@@ -30,6 +30,12 @@ class SshSettings:
     """Concurrent commands on one connection; sshd allows 10 sessions by default."""
     idle: float = 300.0
     """A connection is closed after being unused for this long."""
+    distant: float = 0.02
+    """A host counts as distant from this round-trip time on."""
+    spare_shells: int = 2
+    """Shells that wait on a busy, distant host for the next commands. With `channels`, they make up sshd's 10 sessions."""
+    spare_idle: float = 5.0
+    """These shells end when no command has run for this long."""
     output_limit: int = 16 << 20
     """Maximum output of a command. A host must not fill our memory."""
     noise_limit: int = 256 << 10

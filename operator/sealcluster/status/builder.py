@@ -32,7 +32,7 @@ from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
-from sealcluster.core.plan import Action, Problem
+from sealcluster.core.plan import Action, Problem, host_of_queue
 from sealcluster.phases import Phase
 from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
@@ -143,12 +143,13 @@ def _hosts(report: Report) -> tuple[HostStatus, ...]:
     problems = {p.host: p for p in reversed(report.problems)}  # the first one of each host counts
     actions = {a.host: a for a in reversed(list(report.running.values()))}
     shown = list(report.view.hosts.values())[:MAX_HOST_STATUSES]  # those of the spec come first
-    return tuple(_host(report, h, problems.get(h.name), actions.get(h.name)) for h in shown)
+    notes = {host_of_queue(queue): note for queue, note in report.notes.items()}  # an upload may run beside the host's other actions
+    return tuple(_host(report, h, problems.get(h.name), actions.get(h.name), notes.get(h.name)) for h in shown)
 
 
-def _host(report: Report, host: HostView, problem: Problem | None, action: Action | None) -> HostStatus:
+def _host(report: Report, host: HostView, problem: Problem | None, action: Action | None, note: str | None) -> HostStatus:
     node = report.view.node(host)
-    message = problem.message if problem else (report.notes.get(host.name) or (action.title if action else None))
+    message = problem.message if problem else (note or (action.title if action else None))
     host_key = host.host_key or (host.entry.host_key if host.entry else "")
     return HostStatus(
         name=host.name,

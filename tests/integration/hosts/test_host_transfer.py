@@ -112,12 +112,15 @@ async def test_a_full_disk_is_named(m1, tmp_path):
         assert caught.value.reason == "DiskFull"
 
 
-async def test_progress_is_told_for_big_parts(m1, tmp_path):
-    digest, file = part(tmp_path, 60_000_000)
+async def test_progress_is_what_the_host_has_stored(m1, tmp_path):
+    digest, file = part(tmp_path, 20_000_000)
+    (m1.box.state / "store").mkdir()
+    (m1.box.state / "store" / f"{digest}.part").write_bytes(file.read_bytes()[:1000])
     told = []
     await m1.port().send(digest, file, OURS.cluster_id, told.append)
-    assert 3 <= len(told) <= 11
-    assert told[-1].endswith("57 of 57 MiB")
+    assert (told[0], told[-1]) == (1000, 20_000_000)
+    assert len(told) > 4
+    assert told == sorted(told)
 
 
 async def test_missing(m1, tmp_path):

@@ -15,7 +15,7 @@ from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import Outcome
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
-from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, Progress
+from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, OnStored
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
 from sealcluster.host.output import managed_by_another
@@ -80,6 +80,8 @@ class ModelHosts:
 
 class ModelHost:
     """Connection of one operator to one machine."""
+
+    parallel_sends = 2
 
     def __init__(self, model: Model, clock: VirtualClock, target: HostTarget) -> None:
         self.model = model
@@ -272,7 +274,7 @@ class ModelHost:
         self.model.note(f"{machine.name}: end {job.step} #{run.key[2]} rc={result.rc} {result.log.splitlines()[-1] if result.rc else ''}")
         run.ended.set()
 
-    async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
+    async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = lambda _count: None) -> int:
         """Send one part. After a lost connection, the next call resumes."""
         machine = await self._connect("connect")
         self._check_owner(machine, cluster_id, "sending a part")

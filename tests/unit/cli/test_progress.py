@@ -86,6 +86,23 @@ def test_differences_of_a_cleaned_host_are_printed_once_and_shortened(scenario):
     assert changes.next(cleaned) == []
 
 
+def noting(report, second, notes):
+    return replace(report, notes=notes, view=replace(report.view, monotonic=report.view.monotonic + second))
+
+
+@pytest.mark.parametrize("queue", ["default-m1", "default-m1/upload"])
+def test_an_upload_is_told_every_five_seconds_without_a_terminal(scenario, queue):
+    changes = ReportChanges()
+    changes.next(scenario[-1])
+    reports = [noting(scenario[-1], second, {queue: f"sent {min(second, 10)} of 99 MiB"}) for second in range(20)]
+    assert [line.text for report in reports for line in changes.next(report)] == [f"default-m1: sent {n} of 99 MiB" for n in (0, 5, 10)]
+
+
+def test_the_live_display_shows_an_upload_that_runs_beside_other_work(scenario):
+    report = noting(scenario[-1], 0, {"default-m1/upload": "sent 50 of 400 MiB, 5.0 MiB/s, 70 s left"})
+    assert any("default-m1" in line and line.endswith("70 s left") for line in drawn(report))
+
+
 def test_lines_carry_the_time_and_no_markup(scenario):
     console = Console(file=io.StringIO(), width=300)
     with ProgressLines(console) as narrator:

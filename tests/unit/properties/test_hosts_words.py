@@ -20,6 +20,7 @@ from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.facts import parse_facts
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
 from sealcluster.host.scripts import Layout
+from sealcluster.host.uplink import Uplink
 from sealcluster.ssh.connection import Output
 from sealcluster.ssh.redact import Redactor
 from unit.properties.strategies import as_json, deep, junk, mutated, quick
@@ -252,6 +253,8 @@ class Scripted:
                 b"busy",
                 b"from 0",
                 b"from 3",
+                b"from 0 gzip",
+                b"got",
                 b"from -1",
                 b"from 99",
                 b"from",
@@ -272,7 +275,7 @@ class Scripted:
 def test_a_machine_may_answer_anything_while_a_part_is_sent(tmp_path_factory, lines):
     source = tmp_path_factory.getbasetemp() / "part"
     source.write_bytes(b"12345")
-    channel = Scripted(lines)
+    channel, told = Scripted(lines), []
 
     class Opened:
         async def __aenter__(self):
@@ -283,12 +286,13 @@ def test_a_machine_may_answer_anything_while_a_part_is_sent(tmp_path_factory, li
 
     connection = SimpleNamespace(name="m1", stderr_of=lambda *_: "", open=lambda *_, **__: Opened(), require_started=lambda *_: None)
     try:
-        sent = asyncio.run(transfer.send(connection, Layout(), "0" * 64, source, "c0ffee"))
+        sent = asyncio.run(transfer.send(connection, Layout(), Uplink(), "0" * 64, source, "c0ffee", told.append))
     except SealError as error:
         assert error.host == "m1"
     else:
         assert 0 <= sent <= 5
-    assert channel.written <= 5
+    assert channel.written <= len(b"plain 5\n12345end\n")
+    assert all(0 <= count <= 5 for count in told)
 
 
 @quick

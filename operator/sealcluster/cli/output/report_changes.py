@@ -12,7 +12,7 @@ from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.input.pod_network import missing_network
 from sealcluster.cli.output.preflight_warnings import PreflightWarnings
 from sealcluster.core.host_view import HostView
-from sealcluster.core.plan import Problem
+from sealcluster.core.plan import Problem, host_of_queue
 from sealcluster.engine import Report
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.host_removal import differences
@@ -21,7 +21,7 @@ OUTPUT_LINES = 5
 """Last lines of a failed step's output that are shown. `status` and the log show more."""
 
 NOTE_INTERVAL = 5.0
-"""Minimum seconds between two lines on the progress of a download."""
+"""Minimum seconds between two lines on the progress of a download, or of the same upload."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +44,7 @@ class ReportChanges:
         self._differences: set[str] = set()
         self._step = ""
         self._noted_at = -math.inf
+        self._host_notes: dict[str, tuple[str, float]] = {}
         self._warned = False
         self._preflight = PreflightWarnings()
 
@@ -57,6 +58,7 @@ class ReportChanges:
             *self._new_problems(report),
             *self._new_step(report),
             *self._new_note(report),
+            *self._new_host_notes(report),
             *self._new_warning(report),
         ]
 
@@ -101,6 +103,17 @@ class ReportChanges:
             return []
         self._noted_at = report.view.monotonic
         return [Line("action", note)]
+
+    def _new_host_notes(self, report: Report) -> list[Line]:
+        now, found = report.view.monotonic, []
+        self._host_notes = {queue: shown for queue, shown in self._host_notes.items() if queue in report.notes}
+        for queue, note in report.notes.items():
+            host = host_of_queue(queue)
+            last, shown_at = self._host_notes.get(queue, ("", -math.inf))
+            if host and note != last and now - shown_at >= NOTE_INTERVAL:
+                self._host_notes[queue] = (note, now)
+                found.append(Line("action", f"{host}: {note}"))
+        return found
 
     def _new_warning(self, report: Report) -> list[Line]:
         text = "" if self._warned else missing_network(report.view)

@@ -4,7 +4,18 @@ All failures are errors of `core.errors`: TransientError (retried), TerminalErro
 """
 
 from sealcluster.core.ports.clock import Clock
-from sealcluster.core.ports.hosts import Bastion, Credentials, Database, FactsQuery, Fence, HostKeyPolicy, HostPort, Hosts, HostTarget
+from sealcluster.core.ports.hosts import (
+    Bastion,
+    Credentials,
+    Database,
+    FactsQuery,
+    Fence,
+    HostKeyPolicy,
+    HostPort,
+    Hosts,
+    HostTarget,
+    OnStored,
+)
 from sealcluster.core.ports.images import Images, Progress, PullAuth
 from sealcluster.core.ports.pki import PKI, CertificatePolicy, Certs, NodeIdentity
 from sealcluster.core.ports.records import Backups, BackupTarget, Management, Records
@@ -31,6 +42,7 @@ __all__ = [
     "Images",
     "Management",
     "NodeIdentity",
+    "OnStored",
     "Progress",
     "PullAuth",
     "Records",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -15,7 +15,9 @@ from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.paths import ADDRESS_UNIT, SNAPSHOT_TIMER
-from sealcluster.core.ports.images import Progress
+
+OnStored = Callable[[int], None]
+"""Receives how many bytes of a part the host has: first before the upload, then whenever there are more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,6 +138,11 @@ class HostPort(Protocol):
         """The same for the bastion. Empty if there is none, or before the first connection."""
         ...
 
+    @property
+    def parallel_sends(self) -> int:
+        """Number of calls of `send` that should run side by side."""
+        ...
+
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Observe the host in one round trip, without changing anything."""
         ...
@@ -168,8 +175,8 @@ class HostPort(Protocol):
         """Return the texts of those of these small files that exist. They may be secret. Raises the same errors as `send`."""
         ...
 
-    async def send(self, digest: str, source: Path, cluster_id: str, progress: Progress | None = None) -> int:
-        """Upload a content part to the host's store. Resumes a partial upload and verifies the SHA-256. Returns the number of bytes sent.
+    async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = ...) -> int:
+        """Upload a content part to the host's store. Resumes a partial upload and verifies the SHA-256. Returns the number of bytes that it lacked.
 
         Raises the same errors as `run` if the host does not belong to this cluster.
         """

@@ -1,5 +1,7 @@
 # Receives one content part on standard input and puts it into the store of a host of this cluster.
-# Prints how many bytes it already has, reads the rest, verifies the digest, and gives the file its final name.
+# Prints how many bytes it already has and whether it has gzip, reads the rest, verifies the digest, and gives the file its final name.
+# The rest comes in frames: a line `plain <bytes>` or `gzip <bytes>`, then these bytes. Each is confirmed with `got`. The line `end` follows the
+# last one, because terminals, which some settings of sudo need, transmit no end-of-file. The file holds unpacked bytes, so any upload resumes it.
 # Uses: base journal owner store
 # Inputs: R cluster digest size
 check_owner
@@ -32,12 +34,33 @@ if [ "$have" -gt "$size" ]; then
 	: >"$part"
 	have=0
 fi
-printf 'from %s\n' "$have"
-head -c "$((size - have))" >>"$part" # not `cat`: terminals, which some settings of sudo need, transmit no end-of-file
-got=$(stat -c %s "$part")
-if [ "$got" -ne "$size" ]; then
-	printf 'short %s %s\n' "$got" "$(df -P -k "$S/store" | tail -n 1)"
-elif [ "$(digest_of "$part")" != "$digest" ]; then
+if command -v gzip >/dev/null; then
+	printf 'from %s gzip\n' "$have"
+else
+	printf 'from %s\n' "$have"
+fi
+
+# frame <bytes>: copies so many bytes of the input. Not every `head` leaves the bytes behind them unread.
+frame() {
+	dd bs=131072 count="$1" iflag=count_bytes,fullblock 2>/dev/null
+}
+
+cannot_store() {
+	printf 'short %s %s\n' "$(stat -c %s "$part")" "$(df -P -k "$S/store" | tail -n 1)"
+	exit 0
+}
+
+while :; do
+	read -r kind count || exit 74 # the connection is lost: what has arrived stays
+	number "$count" || break
+	case $kind in
+	plain) frame "$count" >>"$part" || cannot_store ;;
+	gzip) frame "$count" | gzip -d -c | cat >>"$part" || cannot_store ;; # only `cat` fails for a full disk; the digest judges the data
+	*) break ;;
+	esac
+	printf 'got\n'
+done
+if [ "$(digest_of "$part")" != "$digest" ]; then
 	rm -f "$part"
 	printf 'corrupt\n'
 else
