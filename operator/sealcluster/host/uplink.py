@@ -7,6 +7,7 @@ them. If the compressor cannot keep up, the queue drains, and the next frames tr
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import deque
 
@@ -17,12 +18,16 @@ LARGEST_FRAME = 4 << 20
 """Each frame costs the host a process, so a fast link gets larger ones."""
 FRAMES_PER_SECOND = 32
 
-LEVELS = ((0.6, 6), (0.25, 1))
-"""Seconds that the last frame waited for its confirmation, and gzip's level from there on."""
+QUEUE = 0.25
+"""Seconds. If a frame waited this long for its confirmation, there is time for gzip's quickest level."""
+LONG_QUEUE = 0.6
+"""From here on, there is time for gzip's usual level, which takes three times as long and saves another tenth."""
+LONG_LINE = 0.05
+"""Seconds. If no frame was confirmed sooner, sshd's window of 2 MiB keeps an upload slower than the compressor, however wide the link is."""
 
 NEAR_UPLOADS = 2
 FAR_UPLOADS = 6
-"""sshd takes 2 MiB per upload and round trip, and a small part is nothing but round trips. Two channels stay free for other commands."""
+"""Each upload has a window of its own, and a small part is nothing but round trips. Two channels stay free for other commands."""
 
 
 class Uplink:
@@ -33,13 +38,18 @@ class Uplink:
         self._clock = clock
         self._under_way = 0
         self._waited = 0.0
+        self._quickest = math.inf
         self._confirmed: deque[tuple[float, int]] = deque()
         self._changed = asyncio.Event()
 
     @property
     def level(self) -> int:
         """The level of gzip for the next frame; 0 if the link is faster than the compressor."""
-        return next((level for seconds, level in LEVELS if self._waited >= seconds), 0)
+        if self._waited >= LONG_QUEUE:
+            return 6
+        if self._waited >= QUEUE:
+            return 1
+        return 1 if LONG_LINE <= self._quickest < math.inf else 0
 
     async def admit(self) -> Frame:
         """Wait until another frame may leave. About a second's worth is under way, because other commands queue up behind it."""
@@ -54,6 +64,13 @@ class Uplink:
         while self._confirmed and self._confirmed[0][0] < since:
             self._confirmed.popleft()
         return sum(size for _, size in self._confirmed)
+
+    def _confirm(self, size: int, left_at: float) -> None:
+        now = self._clock()
+        self._waited = now - left_at
+        self._quickest = min(self._quickest, self._waited)
+        self._confirmed.append((now, size))
+        self._count(-size)
 
     def _count(self, more: int) -> None:
         self._under_way += more
@@ -78,10 +95,7 @@ class Frame:
 
     def confirmed(self) -> None:
         """Record that the host has stored the frame."""
-        uplink, now = self._uplink, self._uplink._clock()
-        uplink._waited = now - self._left_at
-        uplink._confirmed.append((now, self._size))
-        uplink._count(-self._size)
+        self._uplink._confirm(self._size, self._left_at)
 
     def lost(self) -> None:
         """Give up the place, because the upload has ended."""

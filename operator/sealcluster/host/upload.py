@@ -13,8 +13,8 @@ from sealcluster.host.uplink import Frame, Uplink
 from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import INPUT_BLOCK
 
-SAMPLE = 32 << 10
-"""Bytes of a frame that show whether it is worth compressing. The layers of container images are compressed already."""
+SAMPLE = 4 << 10
+"""Pieces of this size, from all over a frame, show whether it is worth compressing. The layers of container images are compressed already."""
 WORTHWHILE = 0.95
 
 
@@ -74,5 +74,5 @@ def _pack(source: Path, offset: int, count: int, level: int) -> tuple[str, bytes
 
 
 def _compressible(data: bytes) -> bool:
-    sample = data[len(data) // 2 :][:SAMPLE]
+    sample = b"".join(data[at : at + SAMPLE] for at in range(0, len(data), 32 * SAMPLE))
     return len(zlib.compress(sample, 1)) < WORTHWHILE * len(sample)

@@ -22,7 +22,7 @@ class Link:
         return frame.most
 
 
-@pytest.mark.parametrize(("seconds", "level"), [(0.01, 0), (0.11, 0), (0.4, 1), (1.0, 6)])
+@pytest.mark.parametrize(("seconds", "level"), [(0.01, 0), (0.11, 1), (0.4, 1), (1.0, 6)])
 async def test_the_longer_frames_wait_the_harder_they_are_compressed(seconds, level):
     link = Link()
     assert link.uplink.level == 0
@@ -34,6 +34,13 @@ async def test_compression_ends_when_the_link_has_caught_up():
     link = Link()
     await link.carry(1.0)
     await link.carry(0.02)
+    assert link.uplink.level == 0
+
+
+async def test_a_short_stall_of_a_fast_link_starts_no_compression():
+    link = Link()
+    await link.carry(0.01)
+    await link.carry(0.2)
     assert link.uplink.level == 0
 
 
