@@ -3,6 +3,7 @@
 Both start with local images: the script with unpacked images on its disk, the operator with images in its content store. A first pull
 into an empty store is not part of the comparison. The scenario `upgrade` compares upgrades of finished clusters. Compare only ratios within one
 run, because shared computers give noisy results. Who goes first changes from run to run: the second one finds warm memory.
+The scenario `line` measures the command line behind a thin and a long line.
 """
 
 import argparse
@@ -19,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import bench_line
 import yaml
 
 from sealab import baseline, paths, plane
@@ -301,24 +303,31 @@ def _used(pid: int) -> dict[str, float]:
 def main() -> int:
     """Runs the scenarios and prints a table, or JSON with -o json."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("scenarios", nargs="*", default=list(SCENARIOS))
+    parser.add_argument("scenarios", nargs="*", default=[*SCENARIOS, "line"])
     parser.add_argument("--runs", type=int, default=3, help="runs of each scenario; the table shows medians")
     parser.add_argument("--timeline", action="store_true", help="print every step with its times to stderr")
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     options = parser.parse_args()
-    if unknown := set(options.scenarios) - SCENARIOS.keys():
-        parser.error(f"there is no scenario {min(unknown)!r}; choose from {list(SCENARIOS)}")
-    rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios]
+    if unknown := set(options.scenarios) - {*SCENARIOS, "line"}:
+        parser.error(f"there is no scenario {min(unknown)!r}; choose from {[*SCENARIOS, 'line']}")
+    rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios if scenario != "line"]
+    line = bench_line.measure(options.runs, timeline=options.timeline) if "line" in options.scenarios else {}
     if options.output == "json":
-        print(json.dumps(rows, indent=1))
-    else:
-        print("machines   ", *(f"{title:>{width}}" for title, width, _, _ in COLUMNS))
-        for row in rows:
-            print(
-                f"{row['scenario']:11}",
-                *(f"{row[key]:{width}.{digits}f}" if key in row else " " * width for _, width, digits, key in COLUMNS),
-            )
+        print(json.dumps([*rows, {"scenario": "line", **line}] if line else rows, indent=1))
+        return 0
+    if rows:
+        _print_table(rows)
+    if line:
+        print(*bench_line.lines(line), sep="\n")
     return 0
+
+
+def _print_table(rows: list[dict[str, Any]]) -> None:
+    print("machines   ", *(f"{title:>{width}}" for title, width, _, _ in COLUMNS))
+    for row in rows:
+        print(
+            f"{row['scenario']:11}", *(f"{row[key]:{width}.{digits}f}" if key in row else " " * width for _, width, digits, key in COLUMNS)
+        )
 
 
 COLUMNS = (
