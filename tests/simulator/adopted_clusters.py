@@ -262,7 +262,7 @@ class Owner:
     def _has_ended(self, report: Report) -> bool:
         assert self._sim.desired is not None
         is_current = report.view.generation == self._sim.desired.generation and not report.running
-        return is_current and (report.ready or any(problem.terminal or "init.sh" in problem.message for problem in report.problems))
+        return is_current and (report.ready or any(problem.terminal for problem in report.problems))
 
     def _check_refusal(self, report: Report, before: dict[str, object]) -> None:
         said = " ".join(problem.message for problem in report.problems)

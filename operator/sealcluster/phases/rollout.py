@@ -28,7 +28,7 @@ from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
-from sealcluster.phases.steps.conversion import prepare
+from sealcluster.phases.steps.conversion import convert, prepare
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules import waits
@@ -245,9 +245,7 @@ class Rollout(Phase):
         if needs_settings(view, host) and settings_stored(view, host):
             return Action(self.name, CONFIGURE, host.name, BEGUN, job=SETTINGS_JOB)
         if updating:
-            script = _next_script(view, host)
-            waiting_for = "" if pulled_or_failed(view, host) else waits.ITS_CONTAINER_IMAGES
-            return Action(self.name, RUN, host.name, BEGUN, waiting_for, subject=script, job=script)
+            return self._script(view, host)
         job = next_job(view, host)
         if job is not None and job.step == TASK_JOB:
             return Action(self.name, TASK, host.name, BEGUN, job=TASK_JOB)
@@ -256,6 +254,15 @@ class Rollout(Phase):
             return Action(self.name, REBOOT, host.name, os_work(view, host), waiting_for, job=REBOOT_JOB)
         ended = "maintenance" if host.entry and host.entry.drained == MAINTENANCE else "update"
         return Action(self.name, UNCORDON, host.name, f"its {ended} has ended", _reason_not_to_uncordon(view, host), watch=(host.name,))
+
+    def _script(self, view: ClusterView, host: HostView) -> Action:
+        """Return the action that runs the host's next script. A conversion that has failed is repeated only on request."""
+        script = _next_script(view, host)
+        action = Action(self.name, RUN, host.name, BEGUN, subject=script, job=script)
+        failure = view.failures.get(action.key)
+        if host.foreign and failure is not None and failure.exit_code is not None and failure.problem.terminal:
+            return replace(action, waiting_for=waits.for_person("a request to retry", host.name))
+        return action if pulled_or_failed(view, host) else replace(action, waiting_for=waits.ITS_CONTAINER_IMAGES)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """One step. Each is safe to repeat after a crash at any point."""
@@ -283,6 +290,8 @@ class Rollout(Phase):
                 await executor.update_state(lambda state: state.with_drained(host.name, ""))
             if cordoned(view, host):
                 await executor.workload.set_unschedulable(host.name, value=False)
+        elif action.type is RUN and host.foreign:
+            await convert(context, host, script_job(view, host, action.subject, joined=True))
         elif (job := _job(view, host, action)) is not None:
             await executor.run(host.name, job, reason=Reason.SCRIPT_FAILED if action.type is RUN else _FAILURES[job.step])
 

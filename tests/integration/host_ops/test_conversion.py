@@ -107,7 +107,6 @@ async def test_a_conversion_that_fails_leaves_the_former_installation_and_can_be
     before = own_files(m1)
     result = await do(m1, CONVERT)
     assert (result.rc, own_files(m1)) == (1, before)
-    assert "runs its former kubelet and containerd again" in result.log
     assert m1.file("/calls").read_text().splitlines()[-1] == "restart kubelet.service"
     assert m1.file("/var/lib/dpkg/status").read_text().count("install ok installed") == 2
     write(m1, {"/mended": ""})

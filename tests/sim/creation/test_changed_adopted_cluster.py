@@ -93,6 +93,23 @@ def test_an_adoption_is_not_undone_in_the_middle_of_a_restore():
     simulate(cluster("m1", "w1"), scenario)
 
 
+def test_a_conversion_that_has_failed_is_repeated_only_on_request():
+    async def scenario(sim):
+        await adopt(sim, "m1", "w1")
+        await sim.settled()
+        sim.machine("m1").init_fails = True
+        sim.submit(with_names(adopted("m1", "w1", images=BUILT_IN)))
+        await sim.until(lambda report: any("gone back to its former installation" in problem.remedy for problem in report.problems))
+        sim.work()
+        await asyncio.sleep(900)
+        assert (sim.work(), sim.kube.nodes["m1"].ready, sim.last.view.hosts["w1"].foreign) == ({}, True, True)
+        assert [problem.reason for problem in sim.last.problems] == ["ScriptFailed"]
+        sim.machine("m1").init_fails = False
+        await sim.apply(sim.desired.spec, retry="mended")
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
 def test_records_from_before_a_finished_conversion_are_brought_up_to_date():
     async def scenario(sim):
         await adopt(sim, "m1")

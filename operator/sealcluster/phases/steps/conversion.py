@@ -1,10 +1,11 @@
-"""Compare one foreign host with what it is to become, right before it is changed."""
+"""The steps of a foreign host's conversion: its comparison with what it is to become, and the image's script."""
 
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TransientError
+from sealcluster.core.errors import JobFailed, TerminalError, TransientError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.ops import Job
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.conversion import host_obstacles, needs_preparation, prepare_job, still_foreign
@@ -21,3 +22,14 @@ async def prepare(context: Context, view: ClusterView, host: HostView) -> None:
         raise error
     if look.carried_flags or needs_preparation(view, host):
         await context.executor.run(host.name, prepare_job(view, host, look.carried_flags), reason=Reason.HOST_CHANGE_FAILED)
+
+
+async def convert(context: Context, host: HostView, job: Job) -> None:
+    """Run the image's script. Its failure is terminal, because every attempt interrupts a host that has gone back and works."""
+    try:
+        await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
+    except JobFailed as error:
+        raise TerminalError(
+            error.message, reason=error.reason, host=host.name, step=error.step, exit_code=error.exit_code, output=error.output,
+            remedy="the host has gone back to its former installation; remove the cause, then set the annotation sealcluster.io/retry to a new value",
+        ) from error  # fmt: skip

@@ -50,11 +50,12 @@ convert() {
 	remove_foreign_services
 }
 
+# Prints nothing if it succeeds, so that the log ends with the cause.
 go_back() {
 	rm -f "$S/kubelet-version"
 	return_to_former "$R$cwd" || fail "converting the host failed, and so did the return to the former installation: its files are in $S/former"
 	[ -z "$pods_restarted" ] || { leave_control_plane etcd && rm -f "$S/restarting" && restart_all_pods; }
-	(restart_kubelet) && printf 'the conversion has failed: the host runs its former kubelet and containerd again\n'
+	restart_kubelet
 }
 
 pods_restarted=''
