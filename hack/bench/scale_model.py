@@ -7,6 +7,8 @@ import asyncio
 import logging
 import pickle
 import sys
+import time
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -64,7 +66,9 @@ def _facts(plane: management_plane.Plane, name: str, preflight: bool) -> Any:
     control_plane = machine.files.exists("/etc/kubernetes/admin.conf")
     balancers = () if control_plane else balancer_targets(specs.spec())
     query = FactsQuery(etcd=control_plane, certificates=control_plane, balancers=balancers, preflight=preflight)
-    return observe.host_facts(plane.model, machine, query, plane.model.now())
+    found = observe.host_facts(plane.model, machine, query, plane.model.now())
+    # The operator of the benchmark runs in real time, where a snapshot from the model's time would be due again.
+    return replace(found, snapshots=tuple(replace(snapshot, time=int(time.time())) for snapshot in found.snapshots))
 
 
 if __name__ == "__main__":
