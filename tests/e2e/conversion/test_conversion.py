@@ -57,7 +57,7 @@ def test_adopt_undo_and_convert(site, limit, make):
     here.apply(document)
     took = time.monotonic() - began
     print(f"look and adoption: {took:.0f} s")  # noqa: T201 - for people who read the output
-    assert "kube-apiserver was edited by hand (--event-ttl)" in seen.stderr
+    assert "event-ttl" in yaml.safe_dump(document["spec"]["kubeadm"]), "a flag that all API servers have is part of the spec"
     assert not [secret for secret in ("passw0rd", "in-the-clusterfile") if secret in seen.stdout + seen.stderr]
     changed = [line for old, machine in zip(before, watched, strict=True) for line in differences(old, files(machine))]
     assert [line for line in changed if not line.startswith("files /var/lib/sealcluster")] == []
