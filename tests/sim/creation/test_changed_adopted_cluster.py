@@ -61,9 +61,10 @@ def test_a_restore_waits_until_members_that_have_joined_by_hand_are_in_the_spec(
         sim.start()
         await sim.apply(with_names(adopted("m1")))
         request = await snapshot(sim)
+        await sim.operators[-1].kill()
         kube.nodes.update(nodes)
         kube.etcd.members.update(members)
-        await sim.until(lambda report: not report.ready)
+        sim.start()
         annotate(sim, {RESTORE_ANNOTATION: request})
         await sim.until(lambda report: any("would go on with the old data" in problem.message for problem in report.problems))
         assert len(sim.model.control_planes.serving_etcd(kube)) == 1
