@@ -264,7 +264,8 @@ def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
         return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
     first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)
     if first is None:
-        return f"stopped: {report.conditions[ConditionType.READY].message}", "run `sealcluster status` to see what", []
+        remedy = "`sealcluster status` shows more; when the cause is gone, run the same command again"
+        return f"stopped: {report.conditions[ConditionType.READY].message}", remedy, []
     more = sum(p.terminal for p in report.problems) - 1
     others = f" (and {more} more problem{'s' if more != 1 else ''}: see `sealcluster status`)" if more else ""
     return f"stopped: {first.message}{others}", remedy_after_stop(first.remedy), last_output(report, first, LAST_LINES)
