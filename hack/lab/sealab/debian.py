@@ -14,7 +14,7 @@ from sealab.command import progress
 from sealab.errors import LabError
 from sealab.oci import Entry
 from sealab.paths import APT, CACHE, locked
-from sealab.requirements import install
+from sealab.requirements import APT_UPDATE, install
 
 _SUITE = "bookworm"
 
@@ -42,7 +42,7 @@ def versions(packages: tuple[str, ...]) -> dict[str, str]:
     if len(found) < len(packages):
         progress("updating the lists of Debian packages")
         with locked(APT):
-            subprocess.run(["apt-get", "-qq", "update"], check=True, capture_output=True)
+            subprocess.run(APT_UPDATE, check=True, capture_output=True)
         found = _policy(packages)
     if missing := set(packages) - set(found):
         raise LabError(f"looking up Debian packages: apt knows no {', '.join(sorted(missing))}; the lab needs Debian 12's")

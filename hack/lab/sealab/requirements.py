@@ -27,6 +27,9 @@ TOOLS = {
 }
 """Commands that the machines need, and the Debian package of each."""
 
+APT_UPDATE = ("apt-get", "-qq", "--no-list-cleanup", "update")
+"""Updates the lists of packages. Those of other architectures stay: another process may be building the operator's image from them."""
+
 NEEDED_BYTES = 4 << 30
 """Free disk space for the image and a few machines. The machines' disks are sparse and grow with use."""
 
@@ -81,7 +84,7 @@ def install(packages: list[str], report: Report) -> None:
     report(f"installing on this host: {names}")
     quiet = {"DEBIAN_FRONTEND": "noninteractive"}
     with paths.locked(paths.APT), _services_blocked():
-        run("apt-get", "-qq", "update", timeout=600, env=quiet)
+        run(*APT_UPDATE, timeout=600, env=quiet)
         run("apt-get", "-qq", "install", "--no-install-recommends", "-y", *packages, timeout=1200, env=quiet)
 
 
