@@ -110,8 +110,17 @@ def _write_tar(sink: _Digesting, entries: Iterable[Entry]) -> None:
             by_path.setdefault(str(parent), Entry(str(parent), mode=0o755))
         by_path[entry.path] = entry
     with tarfile.open(fileobj=sink, mode="w", format=tarfile.PAX_FORMAT, copybufsize=1 << 20) as tar:
-        for path in sorted(by_path):
+        for path in sorted(by_path, key=_place):
             _add(tar, by_path[path])
+
+
+def _place(path: str) -> tuple[str, str]:
+    """Returns the key that sorts by path, but puts Python's bytecode after its source: gzip then stores their common text once."""
+    folder, cache, name = path.partition("/__pycache__")
+    if not cache:
+        return path, ""
+    module = name.partition(".")[0]
+    return (f"{folder}{module}.py" if name else f"{folder}/"), path
 
 
 def _add(tar: tarfile.TarFile, entry: Entry) -> None:
