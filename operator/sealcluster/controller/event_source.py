@@ -107,6 +107,7 @@ class EventSource:
             if missing:
                 raise TransientError(f"watching {PLURAL}.{GROUP}: the API server does not serve this kind")
         finally:
+            self._stop.set()  # kopf waits for this flag in a thread of the loop, which could not end after a failure of the watch
             # kopf drops its open watch without waiting for the end of TLS. If the loop ended first, the socket would be left to the garbage collector.
             await asyncio.sleep(TLS_CLOSE_SECONDS)
 

@@ -233,6 +233,11 @@ async def test_a_kind_that_was_removed_and_installed_again_is_watched_again(
     async with operator(plane) as (recorder, running):
         await eventually(lambda: ready(running), "readiness")
         await asyncio.to_thread(plane.kubectl, "delete", "-f", str(ROOT / "crds"))
+
+        async def watch_has_ended() -> bool:
+            return not await ready(running)
+
+        await eventually(watch_has_ended, "the end of the watch")
         await asyncio.to_thread(install, plane)
         wanted = body()
         await client.create(SEALCLUSTERS, wanted, "default")
