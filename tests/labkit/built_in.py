@@ -15,9 +15,9 @@ HELLO = "sealos.hub:5000/hello:v1"
 
 
 @contextmanager
-def mirror_of(*versions: str, arm64: bool = False) -> Iterator[Mirror]:
-    """Serves Flannel and these versions of Kubernetes, the newest first, on loopback. No machine reaches it."""
-    refs = [*(f"kubernetes:{version}" for version in versions), FLANNEL]
+def mirror_of(*versions: str, arm64: bool = False, add_ons: Sequence[str] = ()) -> Iterator[Mirror]:
+    """Serves Flannel, add-ons and these versions of Kubernetes, the newest first, on loopback. No machine reaches it."""
+    refs = [*(f"kubernetes:{version}" for version in versions), FLANNEL, *add_ons]
     folders = [folder for ref in refs for folder in prepare(ref, arm64=arm64)]
     with tempfile.TemporaryDirectory() as scratch:
         mirror = start(folders, "127.0.0.1", 0, Path(scratch) / "mirror.log")

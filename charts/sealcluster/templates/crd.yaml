@@ -63,14 +63,16 @@ spec:
                         message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
                     ref:
                       description: 'Reference of the image: a built-in name such as kubernetes:vX.Y.Z, registry/repository:tag,
-                        registry/repository@sha256:…, oci-archive:FILE or docker-archive:FILE. The operator reads files only
-                        from its own archive directory.'
+                        registry/repository@sha256:…, oci-archive:FILE, docker-archive:FILE, or a Helm chart as chart:REPOSITORY/NAME:VERSION,
+                        where the repository begins with https:// or oci://. The operator reads files only from its own archive
+                        directory.'
                       maxLength: 1024
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - rule: self.matches("^((oci|docker)-archive:[^\\s:,]+(:[^\\s,]+)?|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$")
-                        message: must be an image such as registry.example/kubernetes:v1.34.4 (without https://) or oci-archive:FILE
+                      - rule: self.matches("^((oci|docker)-archive:[^\\s:,]+(:[^\\s,]+)?|chart:(https?|oci)://[-a-zA-Z0-9._:/~]+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$")
+                        message: must be an image such as registry.example/kubernetes:v1.34.4 (without https://), oci-archive:FILE
+                          or chart:URL/NAME:VERSION
                     recipe:
                       maximum: 999999
                       minimum: 1
@@ -106,17 +108,121 @@ spec:
                       items:
                         maxLength: 1024
                         minLength: 1
-                        pattern: ^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$
+                        pattern: ^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?|chart:(https?|oci)://[-a-zA-Z0-9._:/~]+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$
                         type: string
                       maxItems: 16
                       type: array
+                    values:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      description: Values of an add-on or a chart. They override those of valuesFrom. Everybody who can read
+                        the SealCluster can read them.
+                    valuesFrom:
+                      items:
+                        description: Secret or ConfigMap that holds a text.
+                        properties:
+                          secretKeyRef:
+                            description: Key of a Secret. Only root can read the resulting file on the hosts.
+                            properties:
+                              name:
+                                description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                                maxLength: 253
+                                type: string
+                                x-kubernetes-validations:
+                                - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                  message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
+                                    a letter or digit
+                              key:
+                                description: Key in the Secret or ConfigMap.
+                                maxLength: 253
+                                type: string
+                                x-kubernetes-validations:
+                                - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                  message: must consist of letters, digits, '-', '_' and '.'
+                            required:
+                            - key
+                            - name
+                            type: object
+                          configMapKeyRef:
+                            description: Key of a ConfigMap.
+                            properties:
+                              name:
+                                description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                                maxLength: 253
+                                type: string
+                                x-kubernetes-validations:
+                                - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                  message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
+                                    a letter or digit
+                              key:
+                                description: Key in the Secret or ConfigMap.
+                                maxLength: 253
+                                type: string
+                                x-kubernetes-validations:
+                                - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                  message: must consist of letters, digits, '-', '_' and '.'
+                            required:
+                            - key
+                            - name
+                            type: object
+                        type: object
+                        x-kubernetes-validations:
+                        - message: needs exactly one of secretKeyRef and configMapKeyRef
+                          rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                      maxItems: 8
+                      type: array
+                      description: Secrets and ConfigMaps with values as YAML. Later ones override earlier ones.
+                    mode:
+                      description: 'Manage: the application follows the spec, and an add-on is watched and repaired. InstallOnce:
+                        it is left alone after its first installation, for example to Argo CD or Flux. Remove: the objects
+                        of an add-on are deleted, except definitions, namespaces and volumes. Deleting the entry removes nothing.
+                        Default: Manage.'
+                      enum:
+                      - Manage
+                      - InstallOnce
+                      - Remove
+                      type: string
+                    chart:
+                      description: Further settings, if ref names a Helm chart.
+                      properties:
+                        namespace:
+                          maxLength: 63
+                          type: string
+                          description: 'Namespace of the Helm release. Default: the name of the entry, which is also that
+                            of the release.'
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
+                            message: must consist of lower-case letters, digits and '-', and begin and end with a letter or
+                              digit
+                        images:
+                          description: Container images to pack in addition to those in the chart's pods, such as those that
+                            an operator starts.
+                          items:
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                        excludeImages:
+                          description: Container images to leave out, with * for any text. Hosts pull them from their own
+                            registries.
+                          items:
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                      type: object
                   required:
                   - name
                   - ref
                   type: object
                   x-kubernetes-validations:
-                  - message: recipe is only for the built-in images kubernetes:vX.Y.Z and flannel:vX.Y.Z
-                    rule: '!has(self.recipe) || self.ref.startsWith(''kubernetes:v'') || self.ref.startsWith(''flannel:v'')'
+                  - message: recipe is only for the built-in images kubernetes:vX.Y.Z, flannel:vX.Y.Z, kube-network-policies:vX.Y.Z,
+                      local-path:vX.Y.Z, metallb:vX.Y.Z, metrics-server:vX.Y.Z and traefik:vX.Y.Z
+                    rule: '!has(self.recipe) || self.ref.startsWith(''kubernetes:v'') || self.ref.startsWith(''flannel:v'')
+                      || self.ref.startsWith(''kube-network-policies:v'') || self.ref.startsWith(''local-path:v'') || self.ref.startsWith(''metallb:v'')
+                      || self.ref.startsWith(''metrics-server:v'') || self.ref.startsWith(''traefik:v'')'
                 maxItems: 64
                 type: array
               pullSecretRefs:
@@ -874,6 +980,179 @@ spec:
                     default: Sync
                 type: object
                 default: {}
+              registries:
+                items:
+                  description: Registry of container images, as hosts reach it.
+                  properties:
+                    credentialsSecretRef:
+                      description: Secret with the keys username and password. Every pod of the cluster can pull with this
+                        login.
+                      properties:
+                        name:
+                          description: Name of the Secret, in the namespace of the SealCluster.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                            message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                              or digit
+                      required:
+                      - name
+                      type: object
+                    caFrom:
+                      description: Secret or ConfigMap with the PEM certificates of the authorities to trust for this server.
+                      properties:
+                        secretKeyRef:
+                          description: Key of a Secret. Only root can read the resulting file on the hosts.
+                          properties:
+                            name:
+                              description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                            key:
+                              description: Key in the Secret or ConfigMap.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
+                          required:
+                          - key
+                          - name
+                          type: object
+                        configMapKeyRef:
+                          description: Key of a ConfigMap.
+                          properties:
+                            name:
+                              description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                            key:
+                              description: Key in the Secret or ConfigMap.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
+                          required:
+                          - key
+                          - name
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: needs exactly one of secretKeyRef and configMapKeyRef
+                        rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                    name:
+                      description: The registry as image names have it, such as docker.io or git.example:5050.
+                      maxLength: 260
+                      type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?$")
+                        message: must be a registry as in image names, such as docker.io or git.example:5050
+                    plainHttp:
+                      default: false
+                      description: 'Whether the registry itself is reached without TLS. Default: false.'
+                      type: boolean
+                    mirrors:
+                      description: Mirrors, in the order in which hosts try them.
+                      items:
+                        description: Server that hosts ask before the registry itself.
+                        properties:
+                          credentialsSecretRef:
+                            description: Secret with the keys username and password. Every pod of the cluster can pull with
+                              this login.
+                            properties:
+                              name:
+                                description: Name of the Secret, in the namespace of the SealCluster.
+                                maxLength: 253
+                                type: string
+                                x-kubernetes-validations:
+                                - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                  message: must consist of lower-case letters, digits, '-' and '.', and begin and end with
+                                    a letter or digit
+                            required:
+                            - name
+                            type: object
+                          caFrom:
+                            description: Secret or ConfigMap with the PEM certificates of the authorities to trust for this
+                              server.
+                            properties:
+                              secretKeyRef:
+                                description: Key of a Secret. Only root can read the resulting file on the hosts.
+                                properties:
+                                  name:
+                                    description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                                    maxLength: 253
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end
+                                        with a letter or digit
+                                  key:
+                                    description: Key in the Secret or ConfigMap.
+                                    maxLength: 253
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                      message: must consist of letters, digits, '-', '_' and '.'
+                                required:
+                                - key
+                                - name
+                                type: object
+                              configMapKeyRef:
+                                description: Key of a ConfigMap.
+                                properties:
+                                  name:
+                                    description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                                    maxLength: 253
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                      message: must consist of lower-case letters, digits, '-' and '.', and begin and end
+                                        with a letter or digit
+                                  key:
+                                    description: Key in the Secret or ConfigMap.
+                                    maxLength: 253
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                      message: must consist of letters, digits, '-', '_' and '.'
+                                required:
+                                - key
+                                - name
+                                type: object
+                            type: object
+                            x-kubernetes-validations:
+                            - message: needs exactly one of secretKeyRef and configMapKeyRef
+                              rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                          url:
+                            description: URL of the mirror. A path is the beginning of the names of its repositories, such
+                              as a project of Harbor.
+                            maxLength: 512
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^https?://[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?(/[-a-zA-Z0-9._]+)*/?$")
+                              message: must be a URL such as https://mirror.example
+                        required:
+                        - url
+                        type: object
+                      maxItems: 8
+                      type: array
+                  required:
+                  - name
+                  type: object
+                maxItems: 32
+                type: array
+                description: Mirrors, certificate authorities and logins with which the hosts pull the container images of
+                  workloads. A change reaches all hosts at once, without a drain.
               kubeadm:
                 description: Your own kubeadm, kubelet and kube-proxy configuration, merged over SealCluster's defaults.
                 properties:
@@ -1631,6 +1910,47 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
                 description: Built-in images for which this SealCluster has a recipe that mends something.
+              addOns:
+                items:
+                  description: Last observed state of an add-on.
+                  properties:
+                    name:
+                      description: Name of the entry in spec.images.
+                      maxLength: 253
+                      type: string
+                    state:
+                      description: 'Pending: a step is left. Starting, Ready and Degraded tell of its workloads. Failed: a
+                        step has failed or was refused. Unmanaged: it was installed once, or Argo CD or Flux tracks it.'
+                      enum:
+                      - Pending
+                      - Starting
+                      - Ready
+                      - Degraded
+                      - Failed
+                      - Unmanaged
+                      - Removing
+                      - Removed
+                      type: string
+                    message:
+                      maxLength: 512
+                      type: string
+                      description: Details in one line.
+                  required:
+                  - name
+                  - state
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+                description: State of each add-on in spec.images.
+              warnings:
+                items:
+                  maxLength: 512
+                  type: string
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
+                description: What people should know although it prevents nothing, such as NetworkPolicies that nothing enforces.
               takeOver:
                 maxLength: 256
                 type: string

@@ -1,4 +1,4 @@
-"""Takes Kubernetes and Helm from conda-forge where `micromamba` is on the PATH, which saves compiling them.
+"""Takes Kubernetes, Helm and Traefik from conda-forge where `micromamba` is on the PATH, which saves compiling them.
 
 Unlike the official programs and the lab's own builds, these are linked dynamically.
 """
@@ -24,6 +24,7 @@ _PACKAGES = {
     "kube-scheduler": ("kubernetes-server", KUBERNETES),
     "kubectl": ("kubernetes-client", KUBERNETES),
     "helm": ("kubernetes-helm", HELM),
+    "traefik": ("traefik", ("v3.7.1",)),
 }
 """Command -> its package and the versions that the lab takes. The first version is the default."""
 

@@ -1,6 +1,11 @@
-"""The names of the built-in images. Each folder of recipes is one, so that validation and the builder cannot disagree."""
+"""The built-in images, and the values of the add-ons among them. Each folder of recipes is one, so validation and the builder cannot disagree."""
 
+import functools
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
+
+import yaml
 
 RECIPES = Path(__file__).parents[1] / "images/builtin/recipes"
 """Has a folder `NAME/rN` for each revision of each built-in image."""
@@ -20,3 +25,32 @@ def forms(conjunction: str) -> str:
     """Return all names for a message, such as `kubernetes:vX.Y.Z or flannel:vX.Y.Z`."""
     *others, last = (f"{name}:vX.Y.Z" for name in NAMES)
     return f"{', '.join(others)} {conjunction} {last}"
+
+
+ADD_ONS = tuple(name for name in NAMES if (RECIPES / name / "r1/values.yaml").exists())
+"""The built-in images that take values."""
+
+
+def add_on_name(ref: str) -> str:
+    """Return the name of the built-in add-on that the reference means; empty for any other reference."""
+    name, _, tag = ref.partition(":")
+    return name if name in ADD_ONS and "/" not in tag and "@" not in tag else ""
+
+
+@functools.cache
+def default_values(name: str) -> Mapping[str, Any]:
+    """Return all values that the newest recipe of a built-in add-on takes, with their defaults."""
+    values: Mapping[str, Any] = _newest_file(name, "values.yaml")
+    return values
+
+
+@functools.cache
+def add_on_sources(name: str) -> Mapping[str, Any]:
+    """Return the releases and inputs of the newest recipe of a built-in add-on."""
+    sources: Mapping[str, Any] = _newest_file(name, "sources.yaml")[name]
+    return sources
+
+
+def _newest_file(name: str, file: str) -> Any:
+    candidates = (RECIPES / name / f"r{number}" / file for number in reversed(revisions_in(RECIPES / name)))
+    return yaml.safe_load(next(path for path in candidates if path.exists()).read_text("utf-8"))

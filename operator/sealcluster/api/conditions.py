@@ -143,6 +143,8 @@ class Reason(StrEnum):
 
     # GuestsApplied
     GUEST_FAILED = "GuestFailed"
+    ADD_ON_FAILED = "AddOnFailed"
+    ADD_ON_UNHEALTHY = "AddOnUnhealthy"
 
     # CertificatesValid
     CERTIFICATE_FAILED = "CertificateFailed"

@@ -25,13 +25,14 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.etcd import AddressingStyle, Backup, Etcd, Snapshots
 from sealcluster.api.field_errors import FieldError, InvalidSealCluster
 from sealcluster.api.hosts import Host, Taint, TaintEffect
-from sealcluster.api.images import ClusterImage, ConfigFile, ConfigSource, ConfigStrategy
+from sealcluster.api.images import ApplicationMode, ChartSettings, ClusterImage, ConfigFile, ConfigSource, ConfigStrategy
 from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Approval, Certificates, DeletionPolicy, Drain, Reboot, Rollout, Task, Window
 from sealcluster.api.network import Distribution, Endpoint, LoadBalancer, Network, ProxyMode, Registry
 from sealcluster.api.parsing import parse
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature, Scope
 from sealcluster.api.references import KeyRef, SecretRef
+from sealcluster.api.registries import RegistryMirror, WorkloadRegistry
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, duration
 from sealcluster.api.spec import SealClusterSpec
@@ -46,6 +47,8 @@ from sealcluster.api.ssh import (
 )
 from sealcluster.api.status import (
     MAX_PLAN_STEPS,
+    AddOnState,
+    AddOnStatus,
     BackupStatus,
     CertificateExpiry,
     Condition,
@@ -88,8 +91,11 @@ __all__ = [
     "SNAPSHOT_ANNOTATION",
     "TAKE_OVER_ANNOTATION",
     "VERSION",
+    "AddOnState",
+    "AddOnStatus",
     "AddressingStyle",
     "ApiModel",
+    "ApplicationMode",
     "Approval",
     "Backup",
     "BackupStatus",
@@ -98,6 +104,7 @@ __all__ = [
     "BecomeMethod",
     "CertificateExpiry",
     "Certificates",
+    "ChartSettings",
     "ClusterImage",
     "Condition",
     "ConditionStatus",
@@ -134,6 +141,7 @@ __all__ = [
     "Reason",
     "Reboot",
     "Registry",
+    "RegistryMirror",
     "RequestState",
     "RequestStatus",
     "Role",
@@ -152,6 +160,7 @@ __all__ = [
     "TaintEffect",
     "Task",
     "Window",
+    "WorkloadRegistry",
     "duration",
     "made_from",
     "parse",

@@ -7,6 +7,7 @@ from pydantic import Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.built_in import NAMES, forms
+from sealcluster.api.kubeadm import Document
 from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef
 from sealcluster.api.scalars import DnsLabel, Env
@@ -18,6 +19,7 @@ _BUILT_IN = tuple(f"{name}:v" for name in NAMES)
 
 IMAGE_REF_PATTERN = (
     r"^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?"
+    r"|chart:(https?|oci)://[-a-zA-Z0-9._:/~]+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+"
     r"|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*"
     r"(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$"
 )
@@ -26,62 +28,15 @@ ImageRef = Annotated[
     str,
     matching(
         IMAGE_REF_PATTERN,
-        "must be an image such as registry.example/kubernetes:v1.34.4 (without https://) or oci-archive:FILE",
+        "must be an image such as registry.example/kubernetes:v1.34.4 (without https://), oci-archive:FILE or chart:URL/NAME:VERSION",
         min_length=1,
         max_length=1024,
     ),
 ]
 
 
-class ClusterImage(ApiModel):
-    """Cluster image: a root file system with Kubernetes, a patch of the root file system, or an application."""
-
-    rules: ClassVar[tuple[Rule, ...]] = (
-        Rule(
-            cel=" || ".join(["!has(self.recipe)", *(f"self.ref.startsWith('{prefix}')" for prefix in _BUILT_IN)]),
-            holds=lambda image: image.recipe is None or image.ref.startswith(_BUILT_IN),
-            message=f"recipe is only for the built-in images {forms('and')}",
-        ),
-    )
-
-    name: ImageName
-    """Name of the image in this SealCluster. spec.configs and the status refer to it."""
-
-    ref: ImageRef
-    """Reference of the image: a built-in name such as kubernetes:vX.Y.Z, registry/repository:tag, registry/repository@sha256:…,
-    oci-archive:FILE or docker-archive:FILE. The operator reads files only from its own archive directory."""
-
-    recipe: Annotated[int, Field(ge=1, le=999999)] | None = None
-    """Revision of the recipe (scripts, and versions of containerd and other parts) by which a built-in image is assembled. A change
-    updates the hosts. Default: the newest one at the time when ref was set."""
-
-    env: Env = Field(default={})
-    """Environment variables for this image's templates and commands. They override the variables in the image. spec.env and the env
-    of a host override them."""
-
-    args: Annotated[tuple[Annotated[str, StringConstraints(min_length=1, max_length=8192)], ...], Field(max_length=64)] | None = None
-    """Commands that replace the CMD of the image. Default: the CMD of the image. An empty list runs nothing."""
-
-    pod_network: bool | None = None
-    """True for the application that installs the pod network. It and the applications before it run as soon as the first control-plane
-    host works, without waiting for workers. Default: the image's label sealcluster.io/network."""
-
-    intermediate_refs: Annotated[tuple[ImageRef, ...], Field(max_length=16)] = ()
-    """Images of the minor versions in between, for an upgrade over several minor versions of Kubernetes. Default: the newest patch of
-    each, from the same repository or archive, or built in."""
-
-
-class ConfigStrategy(StrEnum):
-    """How the data of a config changes the file in the image."""
-
-    MERGE = "merge"
-    OVERRIDE = "override"
-    INSERT = "insert"
-    APPEND = "append"
-
-
 class ConfigSource(ApiModel):
-    """Secret or ConfigMap that holds the data of a config."""
+    """Secret or ConfigMap that holds a text."""
 
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
@@ -103,6 +58,97 @@ class ConfigSource(ApiModel):
         kind, reference = ("Secret", self.secret_key_ref) if self.secret_key_ref is not None else ("ConfigMap", self.config_map_key_ref)
         assert reference is not None  # see rules
         return kind, str(reference.name), str(reference.key)
+
+
+class ApplicationMode(StrEnum):
+    """What SealCluster does with an application."""
+
+    MANAGE = "Manage"
+    INSTALL_ONCE = "InstallOnce"
+    REMOVE = "Remove"
+
+
+ContainerImages = Annotated[tuple[Annotated[str, StringConstraints(min_length=1, max_length=512)], ...], Field(max_length=64)]
+
+
+class ChartSettings(ApiModel):
+    """How a Helm chart is installed, and which of its container images are packed."""
+
+    namespace: DnsLabel | None = None
+    """Namespace of the Helm release. Default: the name of the entry, which is also that of the release."""
+
+    images: ContainerImages = ()
+    """Container images to pack in addition to those in the chart's pods, such as those that an operator starts."""
+
+    exclude_images: ContainerImages = ()
+    """Container images to leave out, with * for any text. Hosts pull them from their own registries."""
+
+
+class ClusterImage(ApiModel):
+    """Cluster image: a root file system with Kubernetes, a patch of the root file system, or an application."""
+
+    rules: ClassVar[tuple[Rule, ...]] = (
+        Rule(
+            cel=" || ".join(["!has(self.recipe)", *(f"self.ref.startsWith('{prefix}')" for prefix in _BUILT_IN)]),
+            holds=lambda image: image.recipe is None or image.ref.startswith(_BUILT_IN),
+            message=f"recipe is only for the built-in images {forms('and')}",
+        ),
+    )
+
+    name: ImageName
+    """Name of the image in this SealCluster. spec.configs and the status refer to it."""
+
+    ref: ImageRef
+    """Reference of the image: a built-in name such as kubernetes:vX.Y.Z, registry/repository:tag, registry/repository@sha256:…,
+    oci-archive:FILE, docker-archive:FILE, or a Helm chart as chart:REPOSITORY/NAME:VERSION, where the repository begins with https:// or
+    oci://. The operator reads files only from its own archive directory."""
+
+    recipe: Annotated[int, Field(ge=1, le=999999)] | None = None
+    """Revision of the recipe (scripts, and versions of containerd and other parts) by which a built-in image is assembled. A change
+    updates the hosts. Default: the newest one at the time when ref was set."""
+
+    env: Env = Field(default={})
+    """Environment variables for this image's templates and commands. They override the variables in the image. spec.env and the env
+    of a host override them."""
+
+    args: Annotated[tuple[Annotated[str, StringConstraints(min_length=1, max_length=8192)], ...], Field(max_length=64)] | None = None
+    """Commands that replace the CMD of the image. Default: the CMD of the image. An empty list runs nothing."""
+
+    pod_network: bool | None = None
+    """True for the application that installs the pod network. It and the applications before it run as soon as the first control-plane
+    host works, without waiting for workers. Default: the image's label sealcluster.io/network."""
+
+    intermediate_refs: Annotated[tuple[ImageRef, ...], Field(max_length=16)] = ()
+    """Images of the minor versions in between, for an upgrade over several minor versions of Kubernetes. Default: the newest patch of
+    each, from the same repository or archive, or built in."""
+
+    values: Document | None = None
+    """Values of an add-on or a chart. They override those of valuesFrom. Everybody who can read the SealCluster can read them."""
+
+    values_from: Annotated[tuple[ConfigSource, ...], Field(max_length=8)] | None = None
+    """Secrets and ConfigMaps with values as YAML. Later ones override earlier ones."""
+
+    mode: ApplicationMode | None = None
+    """Manage: the application follows the spec, and an add-on is watched and repaired. InstallOnce: it is left alone after its first
+    installation, for example to Argo CD or Flux. Remove: the objects of an add-on are deleted, except definitions, namespaces and volumes.
+    Deleting the entry removes nothing. Default: Manage."""
+
+    chart: ChartSettings | None = None
+    """Further settings, if ref names a Helm chart."""
+
+    @property
+    def is_removed(self) -> bool:
+        """True if the application is to be removed."""
+        return self.mode is ApplicationMode.REMOVE
+
+
+class ConfigStrategy(StrEnum):
+    """How the data of a config changes the file in the image."""
+
+    MERGE = "merge"
+    OVERRIDE = "override"
+    INSERT = "insert"
+    APPEND = "append"
 
 
 class ConfigFile(ApiModel):

@@ -13,6 +13,7 @@ from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Certificates, DeletionPolicy, Rollout
 from sealcluster.api.network import Endpoint, Network, Registry
 from sealcluster.api.references import KeyRef, SecretRef
+from sealcluster.api.registries import WorkloadRegistry
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, Env, Flag, unique, unique_by
 from sealcluster.api.ssh import SSHSettings, effective_ssh, jump_hosts
@@ -117,6 +118,10 @@ class SealClusterSpec(ApiModel):
     registry: Registry = Registry()
     """Container registry inside the cluster."""
 
+    registries: Annotated[tuple[WorkloadRegistry, ...], Field(max_length=32)] | None = None
+    """Mirrors, certificate authorities and logins with which the hosts pull the container images of workloads. A change reaches all hosts
+    at once, without a drain."""
+
     kubeadm: KubeadmDocuments = KubeadmDocuments()
     """Your own kubeadm, kubelet and kube-proxy configuration, merged over SealCluster's defaults."""
 
@@ -175,8 +180,11 @@ class SealClusterSpec(ApiModel):
         return tuple(dict.fromkeys(found))
 
     def referenced_texts(self) -> tuple[tuple[str, str, str], ...]:
-        """Returns kind, name and key of each text that configs and the rollout's task take from a Secret or ConfigMap, without duplicates."""
+        """Returns kind, name and key of each text that the spec takes from a Secret or ConfigMap, without duplicates."""
         found = [config.data_from.place for config in self.configs if config.data_from is not None]
+        found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
+        servers = (server for registry in self.registries or () for server in (registry, *registry.mirrors))
+        found += [place for server in servers for place in server.places]
         if self.rollout.task is not None:
             reference = self.rollout.task.config_map_key_ref
             found.append(("ConfigMap", str(reference.name), str(reference.key)))

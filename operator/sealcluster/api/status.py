@@ -21,6 +21,8 @@ MAX_HOST_STATUSES = 4000
 """Twice the limit of spec.hosts, because all hosts may be replaced at once."""
 
 MAX_MENDS = 16
+MAX_WARNINGS = 32
+MAX_WARNING = 512
 MAX_SNAPSHOTS = 50
 """Snapshots of etcd in the status, the newest first."""
 MAX_BACKUPS = 30
@@ -276,6 +278,33 @@ class NewerRecipe(StatusModel):
     """Faults of the cluster's recipe that this one does not have, those of the newest revision first."""
 
 
+class AddOnState(StrEnum):
+    """State of an add-on."""
+
+    PENDING = "Pending"
+    STARTING = "Starting"
+    READY = "Ready"
+    DEGRADED = "Degraded"
+    FAILED = "Failed"
+    UNMANAGED = "Unmanaged"
+    REMOVING = "Removing"
+    REMOVED = "Removed"
+
+
+class AddOnStatus(StatusModel):
+    """Last observed state of an add-on."""
+
+    name: Name
+    """Name of the entry in spec.images."""
+
+    state: AddOnState
+    """Pending: a step is left. Starting, Ready and Degraded tell of its workloads. Failed: a step has failed or was refused. Unmanaged: it
+    was installed once, or Argo CD or Flux tracks it."""
+
+    message: Annotated[str, StringConstraints(max_length=MAX_WARNING)] | None = None
+    """Details in one line."""
+
+
 class Failure(StatusModel):
     """Details of a failed step."""
 
@@ -444,6 +473,18 @@ class SealClusterStatus(StatusModel):
         Annotated[tuple[NewerRecipe, ...], Field(max_length=64, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None
     ) = None
     """Built-in images for which this SealCluster has a recipe that mends something."""
+
+    add_ons: Annotated[tuple[AddOnStatus, ...], Field(max_length=64, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None = None
+    """State of each add-on in spec.images."""
+
+    warnings: (
+        Annotated[
+            tuple[Annotated[str, StringConstraints(max_length=MAX_WARNING)], ...],
+            Field(max_length=MAX_WARNINGS, json_schema_extra={"x-kubernetes-list-type": "atomic"}),
+        ]
+        | None
+    ) = None
+    """What people should know although it prevents nothing, such as NetworkPolicies that nothing enforces."""
 
     take_over: Short | None = None
     """Value for the annotation sealcluster.io/take-over. Present only while the hosts have seen newer records or another manager."""

@@ -78,11 +78,15 @@ class ImageWork:
 
         self._save(name, archive, images)
 
-    def bundle(self, texts: Sequence[str], file: Path, upgrade_from: str | None, network: Network | None) -> None:
+    def bundle(self, texts: Sequence[str], file: Path, upgrade_from: str | None, network: Network | None, add_ons: Sequence[str]) -> None:
         """Writes all images, and those on the way to the first one, to one archive."""
         if file.suffix != ".tar":
             raise _invalid(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
         refs = with_pod_network([image_reference(text) for text in texts], network, ())
+        if add_ons:
+            from sealcluster.cli.input.add_ons import add_on_refs  # noqa: PLC0415 - it loads the models and the rules
+
+            refs += add_on_refs(add_ons, refs)
 
         async def images(service: ImageService, shop: Workshop) -> Images:
             steps = await _steps(service, shop.auth, refs[0], upgrade_from) if upgrade_from is not None else []

@@ -108,6 +108,16 @@ class RegistryOptions:
     ] = None
 
 
+AddOnsOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--with",
+        metavar="ADD-ONS",
+        help="Built-in add-ons to add, comma-separated: metallb, traefik, or standard (kube-network-policies, local-path, metrics-server).",
+    ),
+]
+
+
 @dataclass(frozen=True)
 class ClusterOptions:
     """Description of a cluster, from which `run` and `gen` build a SealCluster."""
@@ -143,6 +153,10 @@ class ClusterOptions:
         typer.Option(
             metavar="NAME", help="Pod network to add: flannel or none (default: flannel for a new cluster of only kubernetes:vX.Y.Z)."
         ),
+    ] = None
+    add_ons: AddOnsOption = None
+    values: Annotated[
+        list[str] | None, typer.Option("--set", metavar="IMAGE.KEY=VALUE", help="Value of an add-on or a chart. Repeatable.")
     ] = None
     pod_subnet: Annotated[
         str | None, typer.Option(metavar="CIDR", help="Pod network (default: 100.64.0.0/10). For dual stack: IPv4,IPv6.")

@@ -110,6 +110,21 @@ class EtcdCollector(Collector):
         yield from (size, used, quota, alarm, differences)
 
 
+class AddOnCollector(Collector):
+    """Gauges for the add-ons of each SealCluster."""
+
+    def __init__(self, reports: Callable[[], Sequence[Report]]) -> None:
+        self._reports = reports
+
+    def collect(self) -> Iterable[Metric]:
+        """Return the current values."""
+        states = GaugeMetricFamily("sealcluster_add_on", "1 for the state in which an add-on is.", labels=(*OBJECT, "add_on", "state"))
+        for report in self._reports():
+            for add_on in report.add_ons:
+                states.add_metric((report.view.namespace, report.view.name, add_on.name, add_on.state), 1.0)
+        yield states
+
+
 class TrafficCollector(Collector):
     """Counters of SSH connections and commands, across all clusters."""
 
@@ -156,6 +171,7 @@ class Metrics:
         ).set_function(share)
         self._registry.register(ReportCollector(reports))
         self._registry.register(EtcdCollector(reports))
+        self._registry.register(AddOnCollector(reports))
         self._registry.register(TrafficCollector(traffic))
         self._registry.register(DurationCollector(durations))
 

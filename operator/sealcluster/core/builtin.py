@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 
-from sealcluster.api.built_in import NAMES
-from sealcluster.core.images import ImageInfo
+from sealcluster.api.built_in import NAMES, add_on_sources
+from sealcluster.core.images import ImageInfo, version_numbers
 
 KUBERNETES = "kubernetes"
 FLANNEL = "flannel"
@@ -16,6 +16,8 @@ DEFAULT_NETWORK = "flannel:v0.28.11"
 """The pod network that `run` gives a new cluster."""
 RECIPE = "sealcluster.io/recipe"
 """Label of a built-in image with the revision of its recipe."""
+UNPACKED = "sealcluster.io/unpacked"
+"""Label of the image of a chart, with the container images that it names but that are not in it."""
 BUILT_FROM = "built-from.json"
 """File at the root of an image that lists its inputs."""
 
@@ -25,6 +27,28 @@ _BUILT_IN = re.compile(rf"^({'|'.join(NAMES)})(:[^/@]*)?$")
 def is_built_in(ref: str) -> bool:
     """Whether the reference is the short name of a built-in image. Its tag may still be no valid version."""
     return _BUILT_IN.fullmatch(ref) is not None
+
+
+def newest_release(add_on: str) -> str:
+    """Return the reference of the newest release of a built-in add-on."""
+    return f"{add_on}:v{max(add_on_sources(add_on)['releases'], key=version_numbers)}"
+
+
+def is_chart(ref: str) -> bool:
+    """Whether the reference names a Helm chart, from which an image is built."""
+    return ref.startswith("chart:") and "://" in ref
+
+
+@dataclass(frozen=True, slots=True)
+class ChartScan:
+    """What chooses the container images that are packed with a chart."""
+
+    values: str = field(default="{}", repr=False)
+    """As JSON."""
+    images: tuple[str, ...] = ()
+    excluded: tuple[str, ...] = ()
+    kubernetes: str = ""
+    """The version for which the chart is rendered; empty if it is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +65,7 @@ class Input:
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """How the image behind a built-in name is made."""
+    """How the image behind a built-in name or a chart is made."""
 
     recipe: int = 0
     """Revision of the recipe. 0: the newest."""
@@ -49,6 +73,7 @@ class Origin:
     """The digests that the inputs must have, by source. Empty: whatever upstream publishes."""
     docker_hub: bool = False
     """True if the name means an image on Docker Hub, because the cluster used it before there were built-in images."""
+    scan: ChartScan | None = None
 
 
 def built_from(inputs: Iterable[Input]) -> bytes:
@@ -74,7 +99,7 @@ def recipe_of(image: ImageInfo) -> int:
 
 def origin_of(image: ImageInfo, asked: Origin) -> Origin:
     """How to get exactly this image again, which was resolved with `asked`."""
-    if asked.docker_hub or not recipe_of(image):
+    if asked.docker_hub or not (recipe_of(image) or asked.scan):
         return asked
     return Origin(recipe_of(image), {item.source: item.digest for item in inputs_of(image)})
 

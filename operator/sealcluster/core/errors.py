@@ -70,6 +70,10 @@ class StateConflict(TransientError):
     default_reason = Reason.STATE_CONFLICT
 
 
+class UnknownKind(TransientError):
+    """The cluster's API does not serve this kind of object in this version. A new definition takes a moment."""
+
+
 class TerminalError(SealError):
     """A person must change something. A retry alone does not help."""
 

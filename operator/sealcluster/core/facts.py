@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe
@@ -378,4 +379,6 @@ class ClusterFacts:
     kubeadm_version: str = ""
     """Kubernetes version in kubeadm's stored configuration, which a joining control-plane host gets. Only observed
     while such a host waits for an upgrade of the others."""
+    add_ons: Mapping[str, AddOnFacts] = field(default_factory=dict)
+    """By the name of the entry in `spec.images`."""
     error: str = ""

@@ -5,10 +5,13 @@ A reference keeps the meaning that it had at first use: neither a tag that is pu
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass, replace
 
+from sealcluster.api.built_in import add_on_name
 from sealcluster.api.images import ClusterImage
-from sealcluster.core.builtin import Origin, inputs_of, is_built_in, recipe_of
+from sealcluster.core.builtin import ChartScan, Origin, inputs_of, is_built_in, is_chart, recipe_of
+from sealcluster.core.digest import digest
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.state import ImageRecord, StateRecord
 
@@ -21,17 +24,34 @@ class Request:
     ref: str
     digest: str = ""
     origin: Origin | None = None
-    """Only for the name of a built-in image."""
+    """Only for the name of a built-in image, and for a chart."""
 
 
 def request_for(state: StateRecord, image: ClusterImage, arch: str) -> Request:
     """How to ask for an entry of `spec.images`."""
     name, ref = str(image.name), str(image.ref)
     record = _record_for(state, image, arch)
+    if is_chart(ref):
+        return _chart_request(record, image, arch)
     if is_built_in(ref) and image.recipe is None and _means_docker_hub(state, record, ref):
         return Request(name, ref, state.image_digest(name, ref, arch), Origin(docker_hub=True))
     same_recipe = record is not None and image.recipe in (None, record.recipe)
     return _request(record if same_recipe else None, name, ref, arch, Origin(image.recipe or 0))
+
+
+def scan_digest(image: ClusterImage) -> str:
+    """Return the identity of the settings that choose the container images of a chart; empty for other entries."""
+    if not is_chart(image.ref):
+        return ""
+    return digest(json.dumps([image.values, image.chart.dump() if image.chart is not None else None], sort_keys=True))
+
+
+def _chart_request(record: ImageRecord | None, image: ClusterImage, arch: str) -> Request:
+    settings = image.chart
+    scan = ChartScan(images=settings.images, excluded=settings.exclude_images) if settings is not None else ChartScan()
+    if record is None or (record.ref, record.scan) != (image.ref, scan_digest(image)):
+        return Request(image.name, image.ref, "", Origin(scan=scan))
+    return Request(image.name, image.ref, record.digests.get(arch, ""), Origin(inputs=record.inputs.get(arch, {}), scan=scan))
 
 
 def step_request(record: ImageRecord | None, rootfs: ImageInfo, ref: str, arch: str) -> Request:
@@ -41,12 +61,12 @@ def step_request(record: ImageRecord | None, rootfs: ImageInfo, ref: str, arch: 
     return _request(record, rootfs.name, ref, arch, Origin(recipe, docker_hub=on_docker_hub))
 
 
-def recorded(record: ImageRecord | None, image: ImageInfo, arch: str) -> ImageRecord:
+def recorded(record: ImageRecord | None, image: ImageInfo, arch: str, scan: str = "") -> ImageRecord:
     """The record with this image. What it had for other architectures stays if reference and recipe are the same."""
     recipe = recipe_of(image) if is_built_in(image.ref) else 0
-    if record is None or (record.ref, record.recipe) != (image.ref, recipe):
-        record = ImageRecord(image.ref, recipe=recipe)
-    inputs = {arch: {item.source: item.digest for item in inputs_of(image)}} if recipe else {}
+    if record is None or (record.ref, record.recipe, record.scan) != (image.ref, recipe, scan):
+        record = ImageRecord(image.ref, recipe=recipe, scan=scan)
+    inputs = {arch: {item.source: item.digest for item in inputs_of(image)}} if recipe or scan else {}
     return replace(record, digests={**record.digests, arch: image.digest}, inputs={**record.inputs, **inputs})
 
 
@@ -69,6 +89,8 @@ def _request(record: ImageRecord | None, name: str, ref: str, arch: str, new: Or
 
 def _means_docker_hub(state: StateRecord, record: ImageRecord | None, ref: str) -> bool:
     """True if the cluster has pulled this repository under its short name. Its other tags then come from there too."""
+    if record is None and add_on_name(ref):
+        return False
     if record is None:
         return (
             state.init.initialized and not state.images and not state.adopted

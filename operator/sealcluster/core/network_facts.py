@@ -38,6 +38,8 @@ class NetworkObjects:
     """IPv4 address and Node of each ready pod behind that Service."""
     dns_has_policies: bool = False
     """True if NetworkPolicies exist beside these pods. They may drop what a host sends."""
+    ignored_policy: str = ""
+    """``namespace/name`` of a NetworkPolicy, if the cluster runs nothing that is known to enforce one."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts
@@ -42,6 +43,13 @@ def is_pod_network(spec: SealClusterSpec, image: ImageInfo) -> bool:
     entry = spec.image(image.name)
     declared = entry.pod_network if entry else None
     return image.type == "application" and (image.labels.get(NETWORK) == "true" if declared is None else declared)
+
+
+def is_add_on(spec: SealClusterSpec, image: ImageInfo) -> bool:
+    """Return True if SealCluster itself applies the image's objects. Commands in the spec take the place of that."""
+    entry = spec.image(image.name)
+    has_commands = entry is not None and entry.args is not None
+    return image.type == "application" and image.labels.get(ADD_ON) == "true" and not has_commands
 
 
 @dataclass(frozen=True, slots=True)
@@ -346,6 +354,12 @@ class ObservedCluster:
     def any_images(self) -> tuple[ImageInfo, ...]:
         """The images of some architecture, for what is the same in all: names, versions, commands."""
         return next(iter(self.images.values()), ())
+
+    @cached_property
+    def applications(self) -> tuple[ImageInfo, ...]:
+        """The application images that the cluster is to have, in their order."""
+        removed = {entry.name for entry in self.spec.images if entry.is_removed}
+        return tuple(image for image in self.any_images if image.type == "application" and image.name not in removed)
 
     def is_pod_network(self, image: ImageInfo) -> bool:
         """True if the spec says so, else if the image does. Nodes become Ready with it, and it works for hosts that join later."""

@@ -143,6 +143,8 @@ class Problem:
     """True if the host is left out until somebody changes it. Such hosts are observed often."""
     missing_text: bool = False
     """True if a text that the spec refers to cannot be read. Phases that need no texts go on."""
+    subject: str = ""
+    """The image that it is about, if any."""
 
 
 @dataclass(frozen=True, slots=True)

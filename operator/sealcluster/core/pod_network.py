@@ -70,6 +70,8 @@ class NetworkVerdict:
     built_in: bool = False
     lacks_objects: bool = False
     """True if the pod network's DaemonSet is gone or its pods fail, so that applying it again may help."""
+    ignored_policy: str = ""
+    """A NetworkPolicy that nothing enforces, because the built-in Flannel runs alone."""
 
     @property
     def fault(self) -> str:
@@ -100,6 +102,7 @@ def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
         hosts=len(evidence.hosts),
         built_in=evidence.built_in,
         lacks_objects=_lacks_objects(evidence),
+        ignored_policy=evidence.objects.ignored_policy if evidence.built_in else "",
     )
 
 

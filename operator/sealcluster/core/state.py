@@ -114,6 +114,10 @@ class GuestRecord(Record):
     """Exit code. `STARTED` is recorded before the commands start, and stays until their end was observed."""
     host: str = ""
     time: float = 0.0
+    configs: str = ""
+    """Digest of the changes that `spec.configs` made to its files. Empty in records of releases that did not store it."""
+    inputs: Mapping[str, str] = field(default_factory=dict)
+    """For an add-on: a short digest of its version and of each of its values, so that a plan can say what has changed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +132,8 @@ class ImageRecord(Record):
     """Revision of the recipe of a built-in image; 0 for other images."""
     inputs: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Digests of what a built-in image was assembled from, by architecture and source. They let an empty store build the same image."""
+    scan: str = ""
+    """For a chart: digest of the settings that chose its container images."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -358,6 +364,10 @@ class StateRecord(Record):
     def with_guest(self, image: str, record: GuestRecord) -> StateRecord:
         """A copy with this result for the application image."""
         return replace(self, guests={**self.guests, image: record})
+
+    def without_guest(self, image: str) -> StateRecord:
+        """A copy without a result for the application image."""
+        return replace(self, guests={name: record for name, record in self.guests.items() if name != image})
 
     def image_digest(self, name: str, ref: str, arch: str) -> str:
         """Digest of the image that this reference named before; empty if the reference is new."""

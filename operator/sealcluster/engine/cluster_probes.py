@@ -10,6 +10,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports import Workload
+from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 
@@ -30,13 +31,15 @@ class ClusterProbes:
 
     def __init__(self, known: Knowledge) -> None:
         self._known = known
+        self._add_ons = AddOnMonitor(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
         self._blockers_at = float("-inf")
 
-    def forget_blockers(self) -> None:
-        """Look at the planned drains again with the next observation."""
+    def forget(self) -> None:
+        """Look at the planned drains and at the add-ons again with the next observation."""
+        self._add_ons.forget()
         self._blockers_at = float("-inf")
 
     async def facts(self) -> ClusterFacts:
@@ -52,7 +55,7 @@ class ClusterProbes:
             facts = replace(facts, kubeadm_version=await self._kubeadm_version())
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
-        return facts
+        return replace(facts, add_ons=await self._add_ons.observe(facts))
 
     def _requests_due(self, facts: ClusterFacts) -> bool:
         """Kubelets ask for a certificate when they first start, and again months later. So this is True often only while nodes change."""

@@ -24,6 +24,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.state_store import StateStore
 from sealcluster.engine.upload_meter import UploadMeter
+from sealcluster.render.part_files import tar_files
 
 HOPELESS = 65
 """Exit code of an installation of packages that another attempt will not mend."""
@@ -170,6 +171,12 @@ class Executor:
                     async with self._images.open_part(digest) as path:
                         self._pieces[digest] = await asyncio.to_thread(_cut, digest, path)
         return tuple(self._pieces[digest] for digest in digests)
+
+    async def read_part(self, digest: str, wanted: Callable[[str], bool]) -> dict[str, bytes]:
+        """Return the content of the wanted files in a part of an image, by path."""
+        async with self._images.open_part(digest) as path:
+            with path.open("rb") as archive:
+                return await asyncio.to_thread(tar_files, archive, wanted, f"part {digest[:12]} of an image")
 
     async def look(self, host: str) -> Look:
         """Look at a host of a cluster that another tool has made."""

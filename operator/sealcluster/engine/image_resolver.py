@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import ClusterImage, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import collision, is_built_in, recipe_of
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.image_records import Request, recorded, request_for, step_request
+from sealcluster.core.image_records import Request, recorded, request_for, scan_digest, step_request
 from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.core.upgrade_path import minor, minors_between, next_stage
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.reference_watch import ReferenceWatch
+from sealcluster.rules.add_on_checks import check_new_cluster
+from sealcluster.rules.add_on_inputs import given_values
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import reason_not_to_return
 
@@ -49,7 +52,9 @@ class ImageResolver:
             more = {} if request.origin is None else {"origin": request.origin}
             return await ports.images.resolve(request.name, request.ref, arch, auth, progress, digest=request.digest, user=self, **more)
 
-        infos = [await pull(request) for request in requests]
+        infos: list[ImageInfo] = []
+        for entry, request in zip(desired.spec.images, requests, strict=True):
+            infos.append(await pull(self._with_values(request, entry, infos)))
         if refs != _references(self._observer.desired.spec):
             return  # the next pass pulls the new images
         if problem := collision(infos):
@@ -61,11 +66,14 @@ class ImageResolver:
         stage, between = next_stage(infos, path)
         self._observer.images[arch] = stage
         try:
-            cluster_inputs(self._observer.view({}))
-        finally:  # if kubeadm's configuration cannot be rendered from these images, nothing may be changed
+            view = self._observer.view({})
+            cluster_inputs(view)
+            if not view.state.inventory and not view.problems and not view.deleting:
+                check_new_cluster(view)
+        finally:  # if kubeadm's configuration or an add-on cannot be rendered from these images, nothing may be changed
             self._observer.images = before
         if not self._observer.state_store.read_only:
-            await self._observer.state_store.update(lambda state: _recorded(state, arch, infos, path))
+            await self._observer.state_store.update(lambda state: _recorded(state, desired.spec, arch, infos, path))
             if refs != _references(self._observer.desired.spec):
                 return
         self._observer.images[arch], self._observer.intermediate[arch] = stage, between
@@ -74,6 +82,15 @@ class ImageResolver:
             self._observer.destinations[arch] = last
         self._observer.image_refs = (*refs, *_on_the_way(self._observer.state))
         self._observer.check_certificates()  # the version decides which ones hosts need
+
+    def _with_values(self, request: Request, entry: ClusterImage, earlier: Sequence[ImageInfo]) -> Request:
+        """Return the request with the values and the Kubernetes version that decide which container images a chart has."""
+        if request.origin is None or request.origin.scan is None:
+            return request
+        values = json.dumps(given_values(self._observer.view({}), entry))
+        kubernetes = next((image.version for image in earlier if image.type == "rootfs"), "")
+        scan = replace(request.origin.scan, values=values, kubernetes=kubernetes)
+        return replace(request, origin=replace(request.origin, scan=scan))
 
     async def release(self) -> None:
         """Free the images' content in the store. Call it when the engine ends."""
@@ -148,7 +165,7 @@ def _checked(info: ImageInfo, number: str = "") -> ImageInfo:
 
 def _references(spec: SealClusterSpec) -> tuple[tuple[str, str], ...]:
     """Names of the images, each with all that selects its content."""
-    return tuple((str(i.name), f"{i.ref} recipe {i.recipe}" if i.recipe else str(i.ref)) for i in spec.images)
+    return tuple((str(i.name), f"{i.ref} recipe {i.recipe}" if i.recipe else i.ref + scan_digest(i)) for i in spec.images)
 
 
 def _on_the_way(state: StateRecord) -> tuple[tuple[str, str], ...]:
@@ -156,8 +173,9 @@ def _on_the_way(state: StateRecord) -> tuple[tuple[str, str], ...]:
     return tuple(sorted((number, record.ref) for number, record in state.upgrade_path.items()))
 
 
-def _recorded(state: StateRecord, arch: str, infos: Sequence[ImageInfo], path: Sequence[ImageInfo]) -> StateRecord:
-    images = {info.name: recorded(state.images.get(info.name), info, arch) for info in infos}
+def _recorded(state: StateRecord, spec: SealClusterSpec, arch: str, infos: Sequence[ImageInfo], path: Sequence[ImageInfo]) -> StateRecord:
+    scans = {entry.name: scan_digest(entry) for entry in spec.images}
+    images = {info.name: recorded(state.images.get(info.name), info, arch, scans[info.name]) for info in infos}
     steps = {minor(info.version): recorded(state.upgrade_path.get(minor(info.version)), info, arch) for info in path}
     same = all(info.name in state.images and state.images[info.name].ref == info.ref for info in infos if info.type == "rootfs")
     start = state.upgrade_start if same else state.version if steps else ""

@@ -51,7 +51,7 @@ class Observer(Knowledge):
         """Retry everything that failed now, because something was changed or a person asked for it."""
         self.secrets.forget()
         self.failures.clear()
-        self._probes.forget_blockers()
+        self._probes.forget()
         for observation in self.observations.values():
             observation.retry_at = 0.0
             observation.failures = 0

@@ -88,7 +88,7 @@ class Polling:
 
     def interval(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> float:
         """Seconds until the next observation, if nothing happens before."""
-        if self._observer.network.undecided:
+        if self._observer.network.undecided or report.awaits_add_on:
             return POLL
         if report.ready:
             return HEALTH * self._pace.factor()

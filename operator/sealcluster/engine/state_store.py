@@ -15,6 +15,7 @@ from sealcluster.api.validation.immutable_fields import built_into_hosts, made_f
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
+from sealcluster.rules.application_configs import with_changed_configs
 from sealcluster.rules.what_ran import before_change
 
 log = logging.getLogger("sealcluster.engine")
@@ -190,6 +191,7 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
 
 
 def _accepted(record: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
+    record = with_changed_configs(record, spec.get("configs", ()))
     return replace(before_change(record, spec), accepted=spec)
 
 

@@ -12,7 +12,7 @@ from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.builtin import Origin, is_built_in, origin_of, recipe_of
+from sealcluster.core.builtin import Origin, is_built_in, is_chart, origin_of, recipe_of
 from sealcluster.core.errors import TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
@@ -126,6 +126,8 @@ class ImageService:
         try:
             if is_built_in(ref) and not origin.docker_hub:
                 info = await self._built_in(self._workshop(store, meter, auth), ref, arch, digest, origin)
+            elif is_chart(ref):
+                info = await self._chart(self._workshop(store, meter, auth), ref, arch, digest, origin)
             else:
                 info = await self._resolve(store, name, ref, arch, auth, meter, digest)
         except BaseException:
@@ -169,6 +171,13 @@ class ImageService:
                 info = await builder.built_in_image(replace(temporary, meter=shop.meter), ref, arch, digest, origin)
                 await self._run(records.load, shop.store, records.key_of(info.digest.removeprefix("sha256:")))
             return info
+
+    async def _chart(self, shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
+        from sealcluster.images.assembly.chart import chart_image  # noqa: PLC0415 - few clusters need it
+
+        async with self._lock(f"building {ref} for {arch}"):
+            bundled = await self._from_bundles(shop.store, ref, arch, digest, shop.meter)
+            return bundled or await chart_image(shop, ref, arch, digest, origin)
 
     async def _from_bundles(self, store: ContentStore, ref: str, arch: str, digest: str, meter: Meter, recipe: int = 0) -> ImageInfo | None:
         """The image from the first archive in the mirror setting that has it, with this digest and recipe if any are given."""

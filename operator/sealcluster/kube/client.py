@@ -72,6 +72,11 @@ class KubeClient:
                 return
         raise Unavailable(f"listing {resource.plural}: more than {MOST_PAGES} pages", answered=True, retryable=False)
 
+    async def first(self, resource: Resource, namespace: str | None = None) -> Object | None:
+        """Any one object of the resource; None if there is none."""
+        answer = await self._call("GET", resource, namespace, query={"limit": "1"})
+        return next(iter(answer.get("items") or ()), None)
+
     async def create(self, resource: Resource, body: Object, namespace: str | None = None) -> Object:
         """Create an object. Raises Conflict (`exists`) if the name is taken."""
         return await self._call("POST", resource, namespace, body=_typed(resource, body), query={"fieldManager": FIELD_MANAGER})
@@ -128,7 +133,7 @@ class KubeClient:
     ) -> bool:
         """Delete an object. Returns False if it did not exist. Raises Conflict if UID or resourceVersion differ."""
         preconditions = {k: v for k, v in (("uid", uid), ("resourceVersion", version)) if v}
-        body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions}
+        body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions, "propagationPolicy": "Background"}
         return (await self._send("DELETE", resource, namespace, name, body=body, accept=(404,))).status != 404
 
     async def evict(self, name: str, namespace: str, *, dry_run: bool = False) -> bool:

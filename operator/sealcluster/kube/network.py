@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 from urllib.parse import urlencode
 
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.errors import SealError
 from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
+from sealcluster.core.objects import Object, printable
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, NETWORK_POLICIES, PODS, SERVICES
 from sealcluster.ssh.redact import Redactor
@@ -25,19 +24,23 @@ STARTING = frozenset({"ContainerCreating", "PodInitializing"})
 """Reasons for which a container waits that are no errors."""
 STOPPED = 143
 """Exit code of a container that the kubelet has asked to end."""
-MAX_TEXT = 300
-"""Characters of a name or line that may reach the status. Tenants control them."""
 
 LOG_LINES = 20
 _ERROR_LINE = re.compile(r"^[EF]\d{4} |^panic: |\blevel=(error|fatal)\b|\[(ERROR|FATAL)\]")
 """Errors in the formats of klog, Go's runtime, logrus and Calico."""
 
-Object = Mapping[str, Any]
+_POLICY_AGENTS = re.compile(r"kube-network-policies|kube-router|calico|cilium|antrea|weave-npc")
+"""Parts of the names of container images that enforce NetworkPolicies."""
 
 
 async def network_objects(client: KubeClient) -> NetworkObjects:
     """Read the network's objects. Pods are listed only for a DaemonSet that has unavailable ones."""
-    daemon_sets = {_full_name(found): found async for found in client.pages(DAEMON_SETS) if _belongs_to_network(found)}
+    daemon_sets: dict[str, Object] = {}
+    enforced = False
+    async for found in client.pages(DAEMON_SETS):
+        enforced = enforced or _enforces_policies(found)
+        if _belongs_to_network(found):
+            daemon_sets[_full_name(found)] = found
     unready: list[UnreadyPod] = []
     for daemon_set in daemon_sets.values():
         if (daemon_set.get("status") or {}).get("numberUnavailable"):
@@ -46,19 +49,40 @@ async def network_objects(client: KubeClient) -> NetworkObjects:
     service = await client.find(SERVICES, "kube-dns", SYSTEM) or {}
     address = str((service.get("spec") or {}).get("clusterIP") or "")
     slices = [found async for found in client.pages(ENDPOINT_SLICES, SYSTEM, labels="kubernetes.io/service-name=kube-dns")]
-    policies = [found["metadata"]["name"] async for found in client.pages(NETWORK_POLICIES, SYSTEM)]
+    policy = await client.first(NETWORK_POLICIES)
+    policy_beside_dns = policy and await client.first(NETWORK_POLICIES, SYSTEM)
     return NetworkObjects(
         daemon_sets=frozenset(daemon_sets),
         unready_pods=tuple(unready),
-        backend=_text(((template.get("metadata") or {}).get("annotations") or {}).get(BACKEND_ANNOTATION, "")),
+        backend=printable(((template.get("metadata") or {}).get("annotations") or {}).get(BACKEND_ANNOTATION, "")),
         dns_address=address if is_ipv4(address) else "",
         dns_pods=tuple(sorted(pod for found in slices for pod in _ready_endpoints(found))),
-        dns_has_policies=bool(policies),
+        dns_has_policies=bool(policy_beside_dns),
+        ignored_policy=_full_name(policy) if policy and not enforced else "",
     )
 
 
+def _enforces_policies(daemon_set: Object) -> bool:
+    containers = daemon_set["spec"]["template"]["spec"].get("containers") or ()
+    return any(_POLICY_AGENTS.search(container.get("image", "")) for container in containers)
+
+
+async def first_pod_error(client: KubeClient, workload: Object) -> str:
+    """Return why the first pod of a workload that has an error crashes or cannot start; empty if none has one."""
+    namespace, selector = workload["metadata"]["namespace"], workload["spec"]["selector"].get("matchLabels") or {}
+    labels = ",".join(f"{key}={value}" for key, value in selector.items())
+    pods = [pod async for pod in client.pages(PODS, namespace, labels=labels) if not _is_ready(pod)] if labels else []
+    for pod in pods:
+        error, container = pod_error(pod)
+        if container:
+            error += f": {await _last_line(client, namespace, pod['metadata']['name'], container)}"
+        if error:
+            return f"the pod {printable(pod['metadata']['name'])} {error}"
+    return ""
+
+
 def _full_name(found: Object) -> str:
-    return _text(f"{found['metadata']['namespace']}/{found['metadata']['name']}")
+    return printable(f"{found['metadata']['namespace']}/{found['metadata']['name']}")
 
 
 def _belongs_to_network(daemon_set: Object) -> bool:
@@ -70,7 +94,7 @@ def _belongs_to_network(daemon_set: Object) -> bool:
 
 def _ready_endpoints(endpoint_slice: Object) -> list[tuple[str, str]]:
     ready = (e for e in endpoint_slice.get("endpoints") or () if (e.get("conditions") or {}).get("ready") is not False)
-    return [(address, _text(e.get("nodeName") or "")) for e in ready for address in e["addresses"][:1] if is_ipv4(address)]
+    return [(address, printable(e.get("nodeName") or "")) for e in ready for address in e["addresses"][:1] if is_ipv4(address)]
 
 
 async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyPod]:
@@ -82,7 +106,9 @@ async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyP
         if not owned or _is_ready(pod):
             continue
         error, container = pod_error(pod)
-        found.append(UnreadyPod(_full_name(daemon_set), _text(pod["metadata"]["name"]), _text(pod["spec"].get("nodeName") or ""), error))
+        found.append(
+            UnreadyPod(_full_name(daemon_set), printable(pod["metadata"]["name"]), printable(pod["spec"].get("nodeName") or ""), error)
+        )
         if container:
             crashed.append((found[-1].node, len(found) - 1, pod["metadata"]["name"], container))
     if crashed:
@@ -109,7 +135,7 @@ def pod_error(pod: Object) -> tuple[str, str]:
         waiting = state.get("waiting") or {}
         reason = waiting.get("reason", "")
         if reason and reason != "CrashLoopBackOff" and reason not in STARTING:
-            return _text(f"cannot start ({reason}): {waiting.get('message', '')}"), ""
+            return printable(f"cannot start ({reason}): {waiting.get('message', '')}"), ""
         ended = state.get("terminated") or (container.get("lastState") or {}).get("terminated") or {}
         code = int(ended.get("exitCode") or 0)
         if code not in (0, STOPPED) and reason not in STARTING and ended.get("reason") != "Unknown":  # Unknown: the host has booted
@@ -131,8 +157,4 @@ def last_error(log_text: str) -> str:
     """Return the last line that reports an error, else the last one, without keys and tokens. flanneld ends with lines about its shutdown."""
     lines = [line for line in Redactor()(log_text, cut=True).splitlines() if line.strip()]
     errors = [line for line in lines if _ERROR_LINE.search(line)]
-    return _text((errors or lines or ["it printed nothing"])[-1])
-
-
-def _text(value: object) -> str:
-    return "".join(c if c.isprintable() else "?" for c in str(value).strip()[:MAX_TEXT])
+    return printable((errors or lines or ["it printed nothing"])[-1])

@@ -21,14 +21,16 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
-from sealcluster.kube.network import network_objects
+from sealcluster.kube.network import first_pod_error, network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
+from sealcluster.kube.objects import Objects
 from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DAEMON_SETS, DEPLOYMENTS, NODES, SECRETS
 from sealcluster.kube.role_bindings import kubeadm_bindings
 from sealcluster.kube.routes import Route
@@ -57,6 +59,7 @@ class _Pool:
     healthy: frozenset[str] = frozenset()
     """Hosts whose API server answered last time. Every use of the API has a handle of its own, which must not wait for a dead host again."""
     dns: DnsPlacement = field(default_factory=DnsPlacement)
+    objects: Objects = field(default_factory=Objects)
 
 
 Session = Callable[[], Awaitable[tuple[Transport, _Pool]]]
@@ -228,6 +231,33 @@ class KubeWorkload:
         patch = decision(request, approve=approve)
         with suppress(Conflict):
             await self._call(lambda client: client.patch(CERTIFICATE_REQUESTS, request.name, patch, subresource="approval"))
+
+    async def find_object(self, object_id: ObjectId) -> Object | None:
+        """Return the object; None if it does not exist, or the cluster does not know its kind."""
+        return await self._with_objects(lambda objects, client: objects.find(client, object_id))
+
+    async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
+        """Return the objects of a kind that match a label selector, by default of all namespaces."""
+        return await self._with_objects(lambda objects, client: objects.select(client, api_version, kind, namespace, labels))
+
+    async def apply_object(self, manifest: Object) -> Object:
+        """Apply an object on the server, and return it as it is stored."""
+        return await self._with_objects(lambda objects, client: objects.apply(client, manifest))
+
+    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
+        """Delete the object with this UID, if it still exists."""
+        await self._with_objects(lambda objects, client: objects.delete(client, object_id, uid))
+
+    async def pod_error(self, workload: Object) -> str:
+        """Return why a pod of this workload crashes or cannot start; empty if none does."""
+        return await self._call(lambda client: first_pod_error(client, workload))
+
+    async def _with_objects(self, work: Callable[[Objects, KubeClient], Awaitable[T]]) -> T:
+        async def call(client: KubeClient) -> T:
+            _, pool = await self._session()
+            return await work(pool.objects, client)
+
+        return await self._call(call)
 
     async def _probe(self) -> frozenset[str]:
         """Names of the hosts whose API server is ready. All are asked at the same time."""

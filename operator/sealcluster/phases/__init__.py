@@ -32,6 +32,7 @@ from sealcluster.phases.node_settings import NodeSettings
 from sealcluster.phases.preflight import Preflight
 from sealcluster.phases.pull_container_images import PullContainerImages
 from sealcluster.phases.pull_images import PullClusterImages
+from sealcluster.phases.registries import Registries
 from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
@@ -52,6 +53,7 @@ PHASES: tuple[Phase, ...] = (
     Certificates(),
     MoveHosts(),
     Bootstrap(),
+    Registries(),
     PullContainerImages(),
     InitControlPlane(),
     JoinControlPlane(),

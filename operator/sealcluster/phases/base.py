@@ -43,6 +43,10 @@ class Executor(Protocol):
         """Return the digests of the pieces of these parts."""
         ...
 
+    async def read_part(self, digest: str, wanted: Callable[[str], bool]) -> dict[str, bytes]:
+        """Return the content of the wanted files in a part of an image, by path."""
+        ...
+
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
         """Change the state record by compare-and-swap, under our fencing number."""
         ...

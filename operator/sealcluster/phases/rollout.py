@@ -32,6 +32,7 @@ from sealcluster.phases.steps.conversion import convert, prepare
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules import waits
+from sealcluster.rules.add_on_checks import obstacles_to_upgrade
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.conversion import needs_preparation
@@ -161,7 +162,7 @@ class Rollout(Phase):
 
     def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> list[Problem]:
         """Why no further update may begin."""
-        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch)
+        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch, self._unfit_add_ons)
         return [problem for check in checks for problem in check(view, waiting)]
 
     def _unfit_hosts(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
@@ -206,6 +207,9 @@ class Rollout(Phase):
 
     def _no_etcd_patch(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         return missing_patches(view, self.name) if waiting else iter(())
+
+    def _unfit_add_ons(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
+        return obstacles_to_upgrade(view, self.name) if waiting else iter(())
 
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         """Once all kubelets have returned to an earlier version, a person has to ask for the rest."""

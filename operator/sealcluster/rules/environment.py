@@ -36,6 +36,13 @@ def application_env(view: ClusterView, host: HostView, image: ImageInfo) -> dict
     return {**image.env, **network_env(view), **(spec.env if spec else {}), **_user_env(view, host), **_system_env(view, host)}
 
 
+def add_on_env(view: ClusterView, image: ImageInfo) -> dict[str, str]:
+    """Variables for the templates of an add-on. They are those of an application, without what depends on a host."""
+    spec = view.spec.image(image.name)
+    own = {name: value for name, value in view.spec.env.items() if not name.startswith(RESERVED_PREFIX)}
+    return {**image.env, **network_env(view), **(spec.env if spec else {}), **own, **_cluster_env(view)}
+
+
 def network_env(view: ClusterView) -> dict[str, str]:
     """The cluster's networks and the address of its API. They are part of no digest, so that clusters of earlier releases stay as they are."""
     network, endpoint = view.spec.network, view.spec.endpoint
@@ -58,9 +65,12 @@ def _user_env(view: ClusterView, host: HostView) -> dict[str, str]:
 
 
 def _system_env(view: ClusterView, host: HostView) -> dict[str, str]:
+    return {"SEALOS_SYS_RUN_MODE": ",".join(SEALOS_ROLES[role] for role in host.roles), **_cluster_env(view)}
+
+
+def _cluster_env(view: ClusterView) -> dict[str, str]:
     env = {
         "SEALOS_SYS_KUBE_VERSION": view.version,
-        "SEALOS_SYS_RUN_MODE": ",".join(SEALOS_ROLES[role] for role in host.roles),
         "registryDomain": str(view.spec.registry.domain),
         "registryPort": str(view.spec.registry.port),
         "registryUsername": registry_user(view),

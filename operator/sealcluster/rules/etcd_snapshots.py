@@ -69,7 +69,7 @@ def _lacks_first(view: ClusterView, host: HostView) -> bool:
     """True if the host has no snapshot although the cluster is complete."""
     if not view.state.safeguards or host.facts is None or host.facts.snapshots or not view.healthy:
         return False
-    results = (view.state.guests.get(image.name) for image in view.any_images if image.type == "application")
+    results = (view.state.guests.get(image.name) for image in view.applications)
     return all(result is not None and result.rc == 0 for result in results)
 
 

@@ -5,8 +5,10 @@ Every plan needs these files for every host. Their inputs hardly ever change, so
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from sys import getsizeof
 
 from sealcluster.api.conditions import Reason
@@ -33,6 +35,8 @@ SECRET = "Secret"
 """Sources of a change's text. The fourth is ``ConfigMap``."""
 MAX_MERGED = 1 << 20
 """Characters of YAML that all merges of one image may read. Without this limit, a thousand small merges would take longer than a large one."""
+
+_CHART_VALUES = re.compile(r"charts/[^/]+\.values\.yaml\.tmpl")
 
 Texts = dict[str, tuple[str, int]]
 """Text and mode by path."""
@@ -73,12 +77,19 @@ def application_files(view: ClusterView, host: HostView, image: ImageInfo) -> tu
     return _render_cached(view, (image,), application_env(view, host, image))
 
 
+def add_on_files(view: ClusterView, image: ImageInfo, env: Mapping[str, str], data: Mapping[str, object]) -> tuple[File, ...]:
+    """Files of an add-on. Its templates also see `data`, and the values of its charts may be templates too."""
+    values = {path: text for path, text in image.other_texts.items() if _CHART_VALUES.fullmatch(path)}
+    return _render_cached(view, (replace(image, templates={**image.templates, **values}),), env, json.dumps(data, sort_keys=True))
+
+
 def files_digest(files: Iterable[File]) -> str:
     """Digest of paths, modes and contents."""
     return digest(*(part for f in files for part in (f.path, f"{f.mode:o}", f.content)))
 
 
-def _render_cached(view: ClusterView, images: Sequence[ImageInfo], env: Mapping[str, str]) -> tuple[File, ...]:
+def _render_cached(view: ClusterView, images: Sequence[ImageInfo], env: Mapping[str, str], more: str = "{}") -> tuple[File, ...]:
+    """Return the rendered and changed files of the images. `more`: further data for the templates, as JSON."""
     inputs = tuple(_inputs(view, image) for image in images)
     password = view.registry_password
 
@@ -86,18 +97,18 @@ def _render_cached(view: ClusterView, images: Sequence[ImageInfo], env: Mapping[
         texts: Texts = {}
         try:
             for image in inputs:
-                texts.update(_render(image, env))
+                texts.update(_render(image, env, json.loads(more)))
         except TerminalError as error:
             return _CachedError(error.message, error.reason, error.remedy)
         return _files(texts, password)
 
     def size(result: tuple[File, ...] | _CachedError) -> int:
         files = () if isinstance(result, _CachedError) else result
-        texts = [*env.items(), *(pair for image in inputs for pair in (*image.templates, *image.originals))]
+        texts = [("", more), *env.items(), *(pair for image in inputs for pair in (*image.templates, *image.originals))]
         texts += [("", change.data) for image in inputs for change, _ in image.changes]
         return sum(getsizeof(key) + getsizeof(text) for key, text in texts) + sum(len(file.content) for file in files)
 
-    result = _cache.get((inputs, tuple(env.items()), password), compute, size)
+    result = _cache.get((inputs, tuple(env.items()), password, more), compute, size)
     if isinstance(result, _CachedError):
         raise TerminalError(result.message, reason=result.reason, step="render", remedy=result.remedy)
     return result
@@ -137,9 +148,9 @@ def _changes(view: ClusterView, image: ImageInfo) -> Iterable[tuple[ConfigChange
                 yield ConfigChange(path=config.path, data=text, strategy=str(config.strategy)), place[0] if place is not None else SPEC
 
 
-def _render(inputs: _Inputs, env: Mapping[str, str]) -> Texts:
+def _render(inputs: _Inputs, env: Mapping[str, str], more: Mapping[str, object]) -> Texts:
     """Applies the changes to templates and other files, then renders the templates."""
-    data: dict[str, object] = {**env, "Env": dict(env), "Values": dict(env)}
+    data: dict[str, object] = {**env, "Env": dict(env), "Values": dict(env), **more}
     files: Texts = {}
     originals, templates, modes = dict(inputs.originals), dict(inputs.templates), dict(inputs.modes)
     secret: set[str] = set()

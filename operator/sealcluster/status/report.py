@@ -12,7 +12,7 @@ from functools import cached_property
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
-from sealcluster.api.status import ConditionStatus
+from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import CONNECT, Action, PhasePlan, Problem
@@ -21,6 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
+from sealcluster.status.add_ons import add_on_statuses
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
 
@@ -61,6 +62,16 @@ class Report:
     def conditions(self) -> Mapping[C, ConditionValue]:
         """All conditions of the status."""
         return summarize(self.assessment)
+
+    @cached_property
+    def add_ons(self) -> tuple[AddOnStatus, ...]:
+        """The state of each add-on."""
+        return add_on_statuses(self.view, self.plans)
+
+    @property
+    def awaits_add_on(self) -> bool:
+        """True while an add-on is starting in a cluster that is otherwise healthy."""
+        return self.view.healthy and any(add_on.state is AddOnState.STARTING for add_on in self.add_ons)
 
     @property
     def ready(self) -> bool:
@@ -131,7 +142,8 @@ def make_report(
     details = _details(view, phases, plans, problems)
     step = _step(phases, plans, running)
     network_starts = view.network.built_in and bool(view.network.doubt) and view.healthy
-    waiting_for = _unhealthy(view, details) if (settling or network_starts) and not found else ""
+    add_on_starts = finished and view.healthy and details.get(C.GUESTS_APPLIED, ConditionValue.true()).reason is Reason.PROVISIONING
+    waiting_for = _unhealthy(view, details) if (settling or network_starts or add_on_starts) and not found else ""
     assessment = Assessment(
         details=details,
         applied=applied,
@@ -207,8 +219,7 @@ def _working(
 def _kind_of_work(view: ClusterView) -> Reason:
     if view.deleting:
         return Reason.DELETING
-    applications = (image for image in view.any_images if image.type == "application")
-    created = view.kubeconfig is not None and all(_succeeded(view, image.name) for image in applications)
+    created = view.kubeconfig is not None and all(_succeeded(view, image.name) for image in view.applications)
     return Reason.UPDATING if created else Reason.PROVISIONING
 
 
@@ -258,6 +269,8 @@ def _unhealthy(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
     kind = first_failing(details, (kind for kind in HEALTH if kind is not C.SPEC_VALID))
     if kind is C.NETWORK_HEALTHY:
         return f"the pod network: {view.network.doubt}"
+    if kind is C.GUESTS_APPLIED and details[kind].message.startswith("the add-on "):
+        return details[kind].message
     return "" if kind is None else f"the condition {kind.value}"
 
 

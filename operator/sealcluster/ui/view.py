@@ -11,7 +11,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from sealcluster.api import SealClusterStatus
+from sealcluster.api import AddOnState, SealClusterStatus
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.hosts import Host
 from sealcluster.api.network import Endpoint, Registry
@@ -35,6 +35,14 @@ COMPONENTS = {
     C.CERTIFICATES_VALID: "Certificates",
 }
 """Components of a cluster, by the condition that tells their state."""
+ADD_ON_TONES = {
+    AddOnState.READY: Tone.GOOD,
+    AddOnState.DEGRADED: Tone.BAD,
+    AddOnState.FAILED: Tone.BAD,
+    AddOnState.UNMANAGED: Tone.UNKNOWN,
+    AddOnState.REMOVED: Tone.UNKNOWN,
+}
+"""In every other state, SealCluster works on the add-on."""
 MAX_NAMED_HOSTS = 10
 """Hosts that a problem names."""
 
@@ -136,6 +144,12 @@ class Cluster:
                     text = condition.message or (self._place(kind) if tone is Tone.GOOD else condition.reason)
                     found.append(Component(title, tone, WORDS[tone], text))
         return found
+
+    @property
+    def add_ons(self) -> list[Component]:
+        """The add-ons with their state."""
+        listed = self.status.add_ons or ()
+        return [Component(each.name, ADD_ON_TONES.get(each.state, Tone.BUSY), each.state.value, each.message or "") for each in listed]
 
     def _place(self, kind: C) -> str:
         """Address of a component that has one."""

@@ -161,6 +161,22 @@ RECIPES: tuple[Recipe, ...] = (
             "lvscare": "sealcluster.io/hack/lab/tools/lvscare",
         },
     ),
+    Recipe(
+        module="addons",
+        version="v1",
+        commands={
+            "metrics-server": "sigs.k8s.io/metrics-server/cmd/metrics-server",
+            "local-path-provisioner": "github.com/rancher/local-path-provisioner",
+            "netpol": "sigs.k8s.io/kube-network-policies/cmd",
+        },
+        flags=_QUICK,
+    ),
+    Recipe(
+        module="metallb",
+        version="v0.16.2",
+        commands={name: f"go.universe.tf/metallb/{name}" for name in ("controller", "speaker")},
+        flags=_QUICK,
+    ),
     Recipe(module="versitygw", version="v1.8.0", commands={"versitygw": "github.com/versity/versitygw/cmd/versitygw"}),
     _conformance("conformance", KUBERNETES),
     _conformance("conformance-1.37", "v1.37.3"),

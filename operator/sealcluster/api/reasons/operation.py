@@ -214,6 +214,18 @@ OPERATION: Mapping[Reason, Entry] = {
         "A command of an application image failed. The images after it wait.",
         "Read the command's last lines in status.lastFailure. SealCluster retries.",
     ),
+    Reason.ADD_ON_FAILED: for_cluster(
+        C.GUESTS_APPLIED,
+        TRANSIENT,
+        "An add-on could not be installed, changed or removed. Changes of the images after it wait.",
+        "Correct what the message names: the add-on's values, its manifests, or an object in the cluster. SealCluster retries.",
+    ),
+    Reason.ADD_ON_UNHEALTHY: for_cluster(
+        C.GUESTS_APPLIED,
+        DEGRADED,
+        "An add-on is applied, but one of its workloads is not ready.",
+        "Look at the workload that the message names, with `kubectl describe` and `kubectl logs`.",
+    ),
     Reason.CERTIFICATE_FAILED: for_host(
         C.CERTIFICATES_VALID,
         TRANSIENT,

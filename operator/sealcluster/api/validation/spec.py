@@ -13,6 +13,7 @@ from sealcluster.api.network import LoadBalancer
 from sealcluster.api.scalars import duration
 from sealcluster.api.schedule import starts, time_zone
 from sealcluster.api.spec import SealClusterSpec
+from sealcluster.api.validation.add_ons import add_on_errors, registry_errors
 from sealcluster.api.validation.hosts import host_errors
 from sealcluster.api.validation.images import image_errors
 from sealcluster.api.validation.kubeadm import certificate_name_errors, kubeadm_errors
@@ -30,6 +31,8 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
     """Returns all errors of a spec that the schema accepts."""
     checks: tuple[Callable[[SealClusterSpec], Iterable[FieldError]], ...] = (
         image_errors,
+        add_on_errors,
+        registry_errors,
         host_errors,
         _network_errors,
         _dual_stack_errors,
@@ -138,6 +141,7 @@ def _window_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
 def _adoption_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     installed = {
         "configs": spec.configs,
+        "registries": spec.registries,
         "endpoint.address": spec.endpoint.address,
         "rollout.task": spec.rollout.task,
         "rollout.reboot": spec.rollout.reboot is not Reboot.NEVER,

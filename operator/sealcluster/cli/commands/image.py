@@ -11,7 +11,7 @@ import typer
 
 from sealcluster.cli.context import make_context
 from sealcluster.cli.input.pod_network import Network
-from sealcluster.cli.options import CommonOptions, OutputOptions, RegistryOptions
+from sealcluster.cli.options import AddOnsOption, CommonOptions, OutputOptions, RegistryOptions
 from sealcluster.cli.typer_support import Command, flatten_options
 
 if TYPE_CHECKING:
@@ -77,12 +77,13 @@ def bundle(
         str | None, typer.Option(metavar="VERSION", help="Oldest version in the cluster. Adds the minor versions in between.")
     ] = None,
     network: Annotated[Network | None, typer.Option(metavar="NAME", help="Pod network to add, as for `run`: flannel or none.")] = None,
+    add_ons: AddOnsOption = None,
 ) -> None:
     """Write one archive with all images that a cluster or its upgrade needs, by default for amd64.
 
     At a site without internet, pass the archive to --mirror. The references in the cluster's spec stay the same.
     """
-    _work(ctx, options, registries, output, common).bundle(images, file, upgrade_from, network)
+    _work(ctx, options, registries, output, common).bundle(images, file, upgrade_from, network, add_ons or ())
 
 
 def inspect(
@@ -117,7 +118,7 @@ def check(
     output: OutputOptions,
     common: CommonOptions,
     images: Annotated[
-        list[str] | None, typer.Argument(metavar="IMAGE", help="Built-in names (default: the newest Kubernetes, and Flannel).")
+        list[str] | None, typer.Argument(metavar="IMAGE", help="Built-in names (default: the newest Kubernetes, Flannel and all add-ons).")
     ] = None,
 ) -> None:
     """Check that every source of the built-in images answers, by default for both architectures. Downloads no large file."""

@@ -11,10 +11,12 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
+from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_metallb, set_values
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
 from sealcluster.cli.input.parsers import parse_bastion, refuse_strays
@@ -37,7 +39,11 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     refuse_strays(options.images or (), [*(options.masters or ()), *(options.nodes or ())])
     refs, existing = [image_reference(text, options.transport) for text in options.images or ()], spec.get("images", [])
     network = Network.NONE if spec.get("adopt") and options.network is not Network.FLANNEL else options.network  # it has its own
-    spec["images"] = _images(with_pod_network(refs, network, [image["ref"] for image in existing]), existing)
+    known_refs = [image["ref"] for image in existing]
+    refs = with_pod_network(refs, network, known_refs)
+    add_ons = add_on_refs(options.add_ons or (), [*known_refs, *refs])
+    spec["images"] = _images([*refs, *add_ons], existing)
+    set_values(spec, options.values or ())
     addresses = {host["address"] for host in spec.get("hosts", ())}
     masters, nodes = targets(options, "--masters", addresses), targets(options, "--nodes", addresses)
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})) if before else _shared([*masters, *nodes]))
@@ -50,6 +56,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     if options.config_file:
         add_config_files(spec, options.config_file)
     _add_networks(spec, options, known)
+    if "metallb" in map(add_on_name, add_ons):
+        prepare_for_metallb(spec)
     metadata = dict(before["metadata"]) if before else {"name": options.name}
     return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": metadata, "spec": spec}
 

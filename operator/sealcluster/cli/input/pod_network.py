@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from enum import StrEnum
 
+from sealcluster.api.built_in import add_on_name
 from sealcluster.core.builtin import DEFAULT_NETWORK, FLANNEL, KUBERNETES, is_built_in
 from sealcluster.core.view import ClusterView
 
@@ -26,7 +27,8 @@ def with_pod_network(refs: Sequence[str], asked: Network | None, existing: Seque
     Flannel comes right after the root file system, because applications may wait for their pods.
     """
     has_flannel = any(ref.startswith(f"{FLANNEL}:") for ref in (*refs, *existing))
-    only_root = not existing and len(refs) == 1 and is_built_in_root(refs[0])
+    others = [ref for ref in refs if not add_on_name(ref)]
+    only_root = not existing and len(others) == 1 and is_built_in_root(refs[0])
     if has_flannel or asked is Network.NONE or not (only_root or asked is Network.FLANNEL):
         return list(refs)
     return [*refs[:1], DEFAULT_NETWORK, *refs[1:]]

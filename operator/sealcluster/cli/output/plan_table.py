@@ -10,6 +10,7 @@ from sealcluster.cli.output.newer_recipes import recipe_lines
 from sealcluster.cli.remedies import in_commands
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
+from sealcluster.status.add_ons import warnings
 from sealcluster.status.newer_recipes import newer_recipes
 
 
@@ -52,6 +53,7 @@ def document(report: Report) -> dict[str, Any]:
             }
             for problem in report.problems
         ],
+        "warnings": list(warnings(report.view)),
         "newerRecipes": [newer.dump() for newer in newer_recipes(report.view)],
     }
 
@@ -77,6 +79,7 @@ def lines(report: Report) -> list[str]:
     if report.problems:
         found += ["problems"] if actions else [f"plan for {report.view.name}: no step can run"]
         found += [line for problem in report.problems for line in _problem(problem)]
+    found += [f"warning: {warning}" for warning in warnings(report.view)]
     return found + recipe_lines(newer_recipes(report.view))
 
 

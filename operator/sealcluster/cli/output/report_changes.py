@@ -16,6 +16,7 @@ from sealcluster.core.plan import Problem, host_of_queue
 from sealcluster.engine import Report
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.host_removal import differences
+from sealcluster.status.add_ons import warnings
 
 OUTPUT_LINES = 5
 """Last lines of a failed step's output that are shown. `status` and the log show more."""
@@ -45,7 +46,7 @@ class ReportChanges:
         self._step = ""
         self._noted_at = -math.inf
         self._host_notes: dict[str, tuple[str, float]] = {}
-        self._warned = False
+        self._warnings: set[str] = set()
         self._preflight = PreflightWarnings()
 
     def next(self, report: Report) -> list[Line]:
@@ -59,7 +60,7 @@ class ReportChanges:
             *self._new_step(report),
             *self._new_note(report),
             *self._new_host_notes(report),
-            *self._new_warning(report),
+            *self._new_warnings(report),
         ]
 
     def _new_keys(self, report: Report) -> list[Line]:
@@ -115,10 +116,11 @@ class ReportChanges:
                 found.append(Line("action", f"{host}: {note}"))
         return found
 
-    def _new_warning(self, report: Report) -> list[Line]:
-        text = "" if self._warned else missing_network(report.view)
-        self._warned = self._warned or bool(text)
-        return [Line("problem", text, "yellow")] if text else []
+    def _new_warnings(self, report: Report) -> list[Line]:
+        current = [missing_network(report.view), *(f"warning: {warning}" for warning in warnings(report.view))]
+        new = [text for text in current if text and text not in self._warnings]
+        self._warnings.update(new)
+        return [Line("problem", text, "yellow") for text in new]
 
     def _new_step(self, report: Report) -> list[Line]:
         text = str(report.step) if report.step and report.running else waiting_for(report)

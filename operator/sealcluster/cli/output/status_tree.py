@@ -139,6 +139,9 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
         found.append(f"{shown.busy} is changing this cluster")
     if status.certificates is not None:
         found.append(f"certificates: the first expires on {status.certificates.soonest_expiry[:10]} ({status.certificates.host})")
+    found += [f"warning: {warning}" for warning in status.warnings or ()]
+    if status.add_ons:
+        found += ["", "add-ons", *columns([[each.name, each.state.value, each.message or ""] for each in status.add_ons], "  ")]
     found += ["", "conditions", *columns([_condition(c, summary) for c in status.conditions], "  ")]
     found += recipe_lines(status.newer_recipes or ())
     if status.last_failure is not None:

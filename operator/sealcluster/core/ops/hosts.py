@@ -111,6 +111,12 @@ class PutFiles(Op):
         return Inputs().put("in/remove", "".join(f"{path}\n" for path in self.remove)).put_files(self.files)
 
 
+@operation(script="op_write_registries", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class WriteRegistries(PutFiles):
+    """Write and remove containerd's settings of registries. It refuses to replace a file that is not ours."""
+
+
 @operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet")
 @dataclass(frozen=True, slots=True)
 class WriteBalancer(Op):
@@ -168,9 +174,11 @@ class Guest(Op):
     env: Mapping[str, str] = field(default_factory=dict, repr=False)
     parts: tuple[str, ...] = ()
     files: tuple[File, ...] = ()
+    fresh: bool = False
+    """True if `workdir` is emptied first, and only root may enter it."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"workdir": self.workdir, "parts": self.parts}).put_files(self.files)
+        inputs = Inputs({"workdir": self.workdir, "parts": self.parts, "fresh": "yes" if self.fresh else ""}).put_files(self.files)
         return inputs.put_commands(self.commands, self.env)
 
 

@@ -8,6 +8,7 @@ from typing import Protocol
 
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports.hosts import HostTarget
 from sealcluster.core.ports.pki import PKI
 
@@ -91,6 +92,26 @@ class Workload(Protocol):
 
     async def decide(self, request: ServingRequest, *, approve: bool) -> None:
         """Approve this request, so that the cluster's controller manager signs the certificate, or deny it, so that the kubelet asks again."""
+        ...
+
+    async def find_object(self, object_id: ObjectId) -> Object | None:
+        """Return the object; None if it does not exist, or the cluster does not know its kind."""
+        ...
+
+    async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
+        """Return the objects of a kind that match a label selector, by default of all namespaces. Raises UnknownKind."""
+        ...
+
+    async def apply_object(self, manifest: Object) -> Object:
+        """Apply an object on the server, and take its fields from other managers. Returns it as it is stored. Raises UnknownKind."""
+        ...
+
+    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
+        """Delete the object with this UID, if it still exists. What it owns goes with it."""
+        ...
+
+    async def pod_error(self, workload: Object) -> str:
+        """Return why a pod of this Deployment, DaemonSet or StatefulSet crashes or cannot start; empty if none does."""
         ...
 
 

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import os
-import re
 import shlex
+import tempfile
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.api.network import Endpoint, Network, Registry
 from sealcluster.core import user_text
+from sealcluster.core.add_ons import ADD_ON, KUSTOMIZATION, Chart, charts_in, is_manifest
 from sealcluster.core.builtin import BUILT_FROM, built_from
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.objects import field_at
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
-from sealcluster.images.assembly.containers import container_reference, find_containers, pull_containers, registry_tree
-from sealcluster.images.assembly.helm import Chart, helm_program, render_chart
+from sealcluster.images.assembly.containers import find_containers, pull_containers, registry_tree
+from sealcluster.images.assembly.helm import helm_program, render_chart
 from sealcluster.images.assembly.image_file import ImageFile
-from sealcluster.images.assembly.scan import Findings
+from sealcluster.images.assembly.scan import Findings, documents_of
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.cluster_image import label
 from sealcluster.images.errors import InvalidReference
@@ -26,11 +28,8 @@ from sealcluster.images.layers.parts import TEMPLATE_SUFFIX
 from sealcluster.render.gotemplate.budget import TemplateError
 from sealcluster.render.gotemplate.template import render
 
-_MANIFESTS = (".yaml", ".yml", ".json")
 _LISTS = "images/shim/"
 """Where directories that were made for sealos list container images."""
-_PACKED_CHART = re.compile(r"charts/([^/]+?)(?:-v?[0-9]+\.[0-9]+\.[0-9][^/]*)?\.tgz")
-_CHART = re.compile(r"charts/([^/]+)/Chart\.yaml")
 _FOREIGN = {
     "Kubefile": "move its LABEL, ENV and CMD to labels, env and cmd in image.yaml",
     "registry": "remove it, and list its container images under images in image.yaml",
@@ -44,17 +43,18 @@ async def build_directory(
 ) -> dict[str, ImageInfo]:
     """Return the image by architecture. `leave_out`: files that are no part of it, such as the archive that is being written."""
     paths, settings = await shop.run(_read, directory, leave_out)
-    charts = _charts(paths)
+    charts = charts_in(paths)
     labels = dict(settings.labels)
     if not label(labels, "type"):
         labels["sealos.io.type"] = "application"
     cmd = _commands(directory, paths, charts, labels) if settings.cmd is None else settings.cmd
+    if settings.cmd is None and cmd:
+        labels.setdefault(ADD_ON, "true")
     findings = await shop.run(_scan_manifests, paths, settings.env)
-    if charts:
-        async with helm_program(shop) as helm:
-            for chart in charts:
-                await shop.run(findings.scan, await render_chart(helm, directory, chart), str(directory / chart.path))
-    references = _references(findings, settings.images, warn)
+    await _scan_charts(shop, directory, paths, settings.env, findings)
+    references, lacking = findings.references(settings.images, settings.exclude, f"{Registry().domain}:{Registry().port}")
+    for text, file in lacking.items():
+        warn(f"{file} names the image {text[:200]!a}, which is not packed; if pods need it, list it under images in image.yaml")
     files = await shop.run(lambda: {path: (file, EXECUTABLE if file.stat().st_mode & 0o100 else PLAIN) for path, file in paths.items()})
     images = {}
     for arch in architectures:
@@ -104,26 +104,13 @@ def _text(file: Path) -> str:
         raise InvalidReference(f"reading {file}: the file is not UTF-8 text", remedy="save it as UTF-8") from None
 
 
-def _charts(paths: Collection[str]) -> list[Chart]:
-    charts = []
-    for path in sorted(paths):
-        if found := _CHART.fullmatch(path) or _PACKED_CHART.fullmatch(path):
-            values = f"charts/{found[1]}.values.yaml"
-            charts.append(Chart(found[1], path.removesuffix("/Chart.yaml"), values if values in paths else ""))
-    return charts
-
-
-def _is_manifest(path: str) -> bool:
-    return path.startswith("manifests/") and path.removesuffix(TEMPLATE_SUFFIX).endswith(_MANIFESTS)
-
-
 def _commands(directory: Path, paths: Collection[str], charts: Sequence[Chart], labels: Mapping[str, str]) -> list[str]:
-    """Charts come first, because manifests often use the kinds that a chart defines."""
+    """Return the commands with which earlier releases and other tools install an add-on. Manifests often use the kinds that a chart defines."""
     if label(labels, "type") != "application":
         return []
     commands = [shlex.join(["helm", "upgrade", "--install", *chart.arguments, "--create-namespace"]) for chart in charts]
-    if any(map(_is_manifest, paths)):
-        source = "--kustomize manifests" if "manifests/kustomization.yaml" in paths else "--recursive --filename manifests"
+    if any(map(is_manifest, paths)):
+        source = "--kustomize manifests" if KUSTOMIZATION in paths else "--recursive --filename manifests"
         commands.append(f"kubectl apply --server-side --force-conflicts {source}")
     if not commands:
         raise InvalidReference(
@@ -134,7 +121,41 @@ def _commands(directory: Path, paths: Collection[str], charts: Sequence[Chart], 
 
 
 def _scan_manifests(paths: Mapping[str, Path], env: Mapping[str, str]) -> Findings:
-    """Templates are rendered as for a cluster with the default settings."""
+    findings, data = Findings(), _template_data(paths, env)
+    texts = {path.removesuffix(TEMPLATE_SUFFIX): (_rendered(file, data), str(file)) for path, file in paths.items() if is_manifest(path)}
+    for text, file in texts.values():
+        findings.scan(text, file)
+    # An inner Kustomization is applied before the one that includes it.
+    for path in sorted((path for path in texts if path.endswith("/kustomization.yaml")), key=lambda path: -path.count("/")):
+        for document in documents_of(*texts[path]):
+            changes = field_at(document, "images")
+            findings.rename(changes if isinstance(changes, list) else ())
+    return findings
+
+
+async def _scan_charts(shop: Workshop, directory: Path, paths: Mapping[str, Path], env: Mapping[str, str], findings: Findings) -> None:
+    charts = charts_in(paths)
+    if not charts:
+        return
+    with tempfile.TemporaryDirectory() as scratch:
+        async with helm_program(shop) as helm:
+            for chart in charts:
+                ready = await shop.run(_with_rendered_values, chart, paths, env, Path(scratch))
+                await shop.run(findings.scan, await render_chart(helm, directory, ready), str(directory / chart.path))
+
+
+def _with_rendered_values(chart: Chart, paths: Mapping[str, Path], env: Mapping[str, str], scratch: Path) -> Chart:
+    """Return the chart with a rendered copy of its values, if these are a template."""
+    template = paths.get(f"charts/{chart.release}.values.yaml{TEMPLATE_SUFFIX}")
+    if template is None:
+        return chart
+    copy = scratch / f"{chart.release}.yaml"
+    copy.write_text(_rendered(template, _template_data(paths, env)), encoding="utf-8")
+    return replace(chart, values=(str(copy),))
+
+
+def _template_data(paths: Mapping[str, Path], env: Mapping[str, str]) -> dict[str, object]:
+    """Return what templates see in a cluster with the default settings and values."""
     network, endpoint, registry = Network(), Endpoint(), Registry()
     cluster = {
         "podSubnet": network.pod_subnet,
@@ -146,36 +167,15 @@ def _scan_manifests(paths: Mapping[str, Path], env: Mapping[str, str]) -> Findin
         "registryPort": registry.port,
     }
     variables = {**env, **{name: str(value) for name, value in cluster.items()}}
-    findings = Findings()
-    for path, file in paths.items():
-        if not _is_manifest(path):
-            continue
-        try:
-            findings.scan(render(_text(file), variables, name=str(file)) if path.endswith(TEMPLATE_SUFFIX) else _text(file), str(file))
-        except TemplateError as error:
-            raise InvalidReference(str(error), remedy="correct the template, or give its variables defaults in image.yaml") from error
-    return findings
+    file = paths.get("values.yaml")
+    defaults = next(iter(documents_of(_text(file), str(file))), None) if file is not None else None
+    values = defaults if isinstance(defaults, dict) else {}
+    return {**variables, "Env": variables, "Values": {**variables, **values}, "Cluster": {"hasLoadBalancers": False}}
 
 
-def _references(findings: Findings, listed: Sequence[str], warn: Callable[[str], None]) -> list[str]:
-    """The images to pack. Warns of those that a site without internet would lack."""
-    own_registry = f"{Registry().domain}:{Registry().port}"
-    wanted = {container_reference(text) for text in listed}
-    inside = {}
-    for text, file in findings.containers.items():
-        try:
-            ref = container_reference(text)
-        except InvalidReference as error:
-            raise InvalidReference(
-                f"scanning {file}: {error.message}", remedy="correct it, or give its variables defaults in image.yaml"
-            ) from error
-        if ref.registry == own_registry:
-            inside[ref] = file
-        else:
-            wanted.add(ref)
-    served = {(ref.repository, ref.tag_or_digest) for ref in wanted}
-    lacking = {str(ref): file for ref, file in inside.items() if (ref.repository, ref.tag_or_digest) not in served}
-    lacking |= {text: file for text, file in findings.others.items() if text not in listed and text not in findings.containers}
-    for text, file in lacking.items():
-        warn(f"{file} names the image {text[:200]!a}, which is not packed; if pods need it, list it under images in image.yaml")
-    return [str(ref) for ref in wanted]
+def _rendered(file: Path, data: Mapping[str, object]) -> str:
+    """Return the text of a file, rendered if it is a template."""
+    try:
+        return render(_text(file), data, name=str(file)) if file.name.endswith(TEMPLATE_SUFFIX) else _text(file)
+    except TemplateError as error:
+        raise InvalidReference(str(error), remedy="correct the template, or give its variables defaults in image.yaml") from error

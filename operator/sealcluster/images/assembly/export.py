@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from sealcluster.core.builtin import Origin, is_built_in
+from sealcluster.core.builtin import Origin, is_built_in, is_chart
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly.archive_writer import StoredImage, stored_image, write_archive
@@ -50,6 +50,11 @@ async def collect(shop: Workshop, ref: str, architectures: Sequence[str], recipe
     """Return the images that a reference names. Without architectures: all that an archive has, else amd64."""
     if is_built_in(ref):
         return {ref: await built_in(shop, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref))}
+    if is_chart(ref):
+        from sealcluster.images.assembly.chart import build_chart  # noqa: PLC0415 - it loads the models, which built-in images do without
+
+        wanted = architectures or ARCHITECTURES[:1]
+        return {ref: {arch: await assembled(shop, await build_chart(shop, ref, arch, Origin())) for arch in wanted}}
     reference = parse_reference(ref)
     if isinstance(reference, ArchiveReference):
         return await shop.run(_from_archive, shop, reference, architectures)

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import platform
 import shutil
 import sys
 from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
+from sealcluster.core.add_ons import Chart
 from sealcluster.images.assembly.files import fetch_programs
 from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.recipe import load_recipe
@@ -20,20 +22,6 @@ _KUBERNETES = "v1.37.0"
 """The version that charts are rendered for. Helm's own default is older than many charts allow."""
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 _SECONDS = 300
-
-
-@dataclass(frozen=True, slots=True)
-class Chart:
-    """A chart of an image. Paths are relative to the image's root."""
-
-    release: str
-    path: str
-    values: str = ""
-
-    @property
-    def arguments(self) -> list[str]:
-        """What `helm template` and `helm upgrade` have in common."""
-        return [self.release, self.path, "--namespace", self.release, *(["--values", self.values] if self.values else [])]
 
 
 @asynccontextmanager
@@ -53,11 +41,13 @@ async def helm_program(shop: Workshop) -> AsyncIterator[str]:
         yield str(program.absolute())
 
 
-async def render_chart(helm: str, directory: Path, chart: Chart) -> str:
-    """Return the manifests of a chart, with its hooks and without its tests."""
-    command = [helm, "template", *chart.arguments, "--kube-version", _KUBERNETES, "--skip-tests"]
-    pipe = asyncio.subprocess.PIPE
-    process = await asyncio.create_subprocess_exec(*command, cwd=directory, stdin=asyncio.subprocess.DEVNULL, stdout=pipe, stderr=pipe)
+async def render_chart(helm: str, directory: Path, chart: Chart, kubernetes: str = "") -> str:
+    """Return the manifests of a chart, with its hooks and without its tests. Helm gets no credentials of this process."""
+    command = [helm, "template", *chart.arguments, "--kube-version", kubernetes or _KUBERNETES, "--skip-tests"]
+    pipe, env = asyncio.subprocess.PIPE, {name: os.environ[name] for name in ("PATH", "HOME") if name in os.environ}
+    process = await asyncio.create_subprocess_exec(
+        *command, cwd=directory, env=env, stdin=asyncio.subprocess.DEVNULL, stdout=pipe, stderr=pipe
+    )
     try:
         out, errors = await asyncio.wait_for(process.communicate(), _SECONDS)
     except TimeoutError:
@@ -69,7 +59,7 @@ async def render_chart(helm: str, directory: Path, chart: Chart) -> str:
     if process.returncode:
         raise InvalidReference(
             f"rendering {directory / chart.path}: {' '.join(errors.decode(errors='replace').split())[:600]}",
-            remedy=f"correct the chart, or give it values in charts/{chart.release}.values.yaml",
+            remedy=f"correct the chart or its values, which in a directory are in charts/{chart.release}.values.yaml",
         )
     return out.decode(errors="replace")
 

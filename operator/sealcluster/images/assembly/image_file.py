@@ -21,6 +21,8 @@ class ImageFile:
     cmd: tuple[str, ...] | None = None
     images: tuple[str, ...] = ()
     """Container images to pack in addition to those that are found."""
+    exclude: tuple[str, ...] = ()
+    """Container images to leave out, with * for any text."""
 
 
 def read_image_file(path: Path) -> ImageFile:
@@ -42,6 +44,7 @@ def read_image_file(path: Path) -> ImageFile:
         env=_map(document.get("env"), f"{path}: env"),
         cmd=None if cmd is None else _list(cmd, f"{path}: cmd"),
         images=_list(document.get("images"), f"{path}: images"),
+        exclude=_list(document.get("exclude"), f"{path}: exclude"),
     )
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from concurrent.futures import Executor
 from contextlib import contextmanager
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import PullAuth
@@ -21,6 +22,10 @@ from sealcluster.images.registry.lazy import LazyClient
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store.content import ContentStore
 
+if TYPE_CHECKING:
+    from sealcluster.images.registry.client import RegistryClient
+
+_URL = re.compile(r"(https?)://([-a-zA-Z0-9.]+(?::[0-9]{1,5})?)/((?!.*(?:\.\.|%2[eE]))[!-~]+)")
 _CHECKSUM = re.compile(r"([0-9a-fA-F]{64})(?:[ \t]+\*?(\S+))?")
 
 
@@ -32,10 +37,39 @@ class Sources:
         # A client of its own: the addresses come from recipes and from the administrator, so what they may reach is not open to all references.
         own = replace(settings, plain_http=settings.plain_http | set(self.mirror.plain_http), allow_local_addresses=True)
         self._client = LazyClient(own, store, threads)
+        self._guarded = LazyClient(settings, store, threads)
+        self._plain_http = settings.plain_http
+        self._for_users = False
 
     async def close(self) -> None:
         """Close all connections."""
         await self._client.close()
+        await self._guarded.close()
+
+    def for_users(self) -> Sources:
+        """Return sources for addresses that users name. Except through the mirror, they reach only what references of images may."""
+        guarded = copy.copy(self)
+        guarded._for_users = True
+        return guarded
+
+    def _client_for(self, host: str) -> RegistryClient:
+        return self._guarded() if self._for_users and self.mirror.server(host) is None else self._client()
+
+    async def read_url(self, url: str, auth: PullAuth, limit: int) -> bytes:
+        """Return a file of at most `limit` bytes that a user has named. The logins of registries apply."""
+        parts = _URL.fullmatch(url)
+        if parts is None:
+            raise InvalidReference(f"pulling {url[:200]!a}: it is no plain URL of a file")
+        scheme, host, path = parts.groups()
+        there, login = self._place(f"{host}/{path}")
+        if self.mirror.server(host) is None:
+            if scheme == "http" and host not in self._plain_http:
+                raise InvalidReference(
+                    f"pulling {url}: it is not encrypted", remedy="use https://, or allow plain HTTP for this host as for a registry"
+                )
+            there, login = url, Login(host, path, credentials_for(auth.auths, RegistryReference(host, path)))
+        with self._explained_file(f"{host}/{path}"):
+            return await self._client_for(host).read(there, login, url, limit)
 
     def without_mirror(self) -> Sources:
         """Return sources that use the same connections, but no mirror."""
@@ -78,19 +112,19 @@ class Sources:
         """Return the digest (hex) and content of a manifest or index."""
         there, credentials = self._repository(ref, auth)
         with self._explained(ref.registry):
-            return await self._client().manifest(there, tag_or_digest, credentials)
+            return await self._client_for(ref.registry).manifest(there, tag_or_digest, credentials)
 
     async def blob(self, ref: RegistryReference, blob: Descriptor, auth: PullAuth, on_bytes: OnBytes) -> None:
         """Pull a blob into the store. The caller's `Usage` must protect it."""
         there, credentials = self._repository(ref, auth)
         with self._explained(ref.registry):
-            await self._client().blob(there, blob, credentials, on_bytes)
+            await self._client_for(ref.registry).blob(there, blob, credentials, on_bytes)
 
     async def tags(self, ref: RegistryReference, auth: PullAuth) -> list[str]:
         """Return the tags of the reference's repository."""
         there, credentials = self._repository(ref, auth)
         with self._explained(ref.registry):
-            return await self._client().tags(there, credentials)
+            return await self._client_for(ref.registry).tags(there, credentials)
 
     def _server(self, host: str) -> Server | None:
         """The mirror of a host."""

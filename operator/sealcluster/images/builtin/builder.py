@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 
+from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import BUILT_FROM, KUBERNETES, RECIPE, Input, Origin, built_from
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
@@ -18,7 +19,7 @@ from sealcluster.images.assembly.files import fetch_programs
 from sealcluster.images.assembly.workshop import Workshop, in_order, together
 from sealcluster.images.builtin import releases
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
-from sealcluster.images.builtin.recipe import Download, Recipe, load_recipe
+from sealcluster.images.builtin.recipe import Document, Download, Recipe, load_recipe
 from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageNotFound
 from sealcluster.images.layers.decompress import Span
@@ -60,6 +61,17 @@ async def remember(shop: Workshop, ref: str, arch: str, digest: str, origin: Ori
     await shop.run(save)
 
 
+async def read_document(shop: Workshop, document: Document) -> bytes:
+    """Download a manifest of upstream, and verify it."""
+    data = await shop.sources.read(document.url)
+    if hashlib.sha256(data).hexdigest() != document.sha256:
+        raise DigestMismatch(
+            f"pulling {document.url}: it differs from the file that the recipe names (sha256:{document.sha256})",
+            remedy="check that no mirror or proxy has changed it, or answers with a page of its own",
+        )
+    return data
+
+
 def _key(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> str:
     how = digest or f"{load_recipe(origin.recipe, ref).fingerprint()} {shop.sources.mirror}"
     return records.resolution_key(shop.store, f"built-in {ref} {how}", arch, None)
@@ -76,7 +88,10 @@ class _Build:
         self._downloads = recipe.downloads(ref, arch)
         self._inputs: list[Input] = []
         self._labels = {"version": f"v{self._release}", RECIPE: str(recipe.revision)}
+        if supported := recipe.supported_kubernetes(ref):
+            self._labels[SUPPORTED_KUBERNETES] = supported
         self._env: dict[str, str] = {}
+        self._documents: dict[str, bytes] = {}
         self.complete = True
         """False if the source lacked an optional container image."""
 
@@ -88,6 +103,7 @@ class _Build:
         try:
             digests = await in_order(self._digest(download) for download in self._downloads)
             containers = await self._containers()
+            await in_order(self._add_document(document) for document in self._recipe.documents())
         except ImageNotFound as error:
             if not self._pins:
                 await releases.refuse_unknown(shop, self._recipe, self._ref, self._arch, error)
@@ -144,6 +160,10 @@ class _Build:
         self._inputs.append(Input("kubeadm's list of images", self._release, address, digest))
         return data.decode(errors="replace")
 
+    async def _add_document(self, document: Document) -> None:
+        self._documents[document.path] = await read_document(self._shop, document)
+        self._inputs.append(Input(document.url.rpartition("/")[2], self._release, document.url, f"sha256:{document.sha256}"))
+
     async def _fetch(self, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
         try:
             return await fetch_programs(self._shop, download, digest, unpacked)
@@ -160,6 +180,7 @@ class _Build:
         files: dict[str, tuple[bytes | Path, int]] = {
             path: (file, EXECUTABLE if path.startswith("scripts/") else PLAIN) for path, file in own.items()
         }
+        files |= {path: (data, PLAIN) for path, data in self._documents.items()}
         files[BUILT_FROM] = built_from(self._inputs), PLAIN
         labels, env = {**settings.labels, **self._labels}, {**settings.env, **self._env}
         return Blueprint(self._ref, self._arch, labels, env, settings.cmd or (), files, registry_tree(containers), programs)

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 
-from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES
+from sealcluster.api.built_in import ADD_ONS
+from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES, newest_release
 from sealcluster.core.errors import SealError
 from sealcluster.images.assembly.containers import check_configuration, find_first_container
 from sealcluster.images.assembly.workshop import Workshop, together
 from sealcluster.images.builtin import releases
+from sealcluster.images.builtin.builder import read_document
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
 from sealcluster.images.builtin.recipe import Download, load_recipe, revision_up_to
 from sealcluster.images.errors import ImageNotFound
@@ -25,12 +27,12 @@ class Finding:
 
 
 async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
-    """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, and Flannel."""
+    """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, Flannel and all add-ons."""
     findings = []
     names = list(refs)
     if not refs:
         findings.append(await _finding(releases.stable_address(), _add_newest(shop, names)))
-        names.append(DEFAULT_NETWORK)
+        names += [DEFAULT_NETWORK, *(newest_release(name) for name in ADD_ONS)]
     for ref in names:
         recipe = load_recipe(revision_up_to(revision, ref), ref)
         containers = list(recipe.containers(ref).values())
@@ -38,6 +40,7 @@ async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], arch
             release = recipe.release(ref)
             findings.append(await _finding(constants_address(release), _add_kubeadm_images(shop, release, containers)))
         files = [_finding(download.url, _file(shop, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
+        files += [_finding(document.url, read_document(shop, document)) for document in recipe.documents()]
         wanted: list[Sequence[str]] = [[text] for text in containers]
         if optional := recipe.optional_container(ref):
             wanted.append(optional)
@@ -46,7 +49,7 @@ async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], arch
     return findings
 
 
-async def _finding(source: str, check: Awaitable[None]) -> Finding:
+async def _finding(source: str, check: Awaitable[object]) -> Finding:
     try:
         await check
     except SealError as error:

@@ -41,6 +41,16 @@ class Download:
 
 
 @dataclass(frozen=True, slots=True)
+class Document:
+    """A manifest of upstream, which has no checksum there. The recipe pins its content."""
+
+    url: str
+    sha256: str
+    path: str
+    """Its path in the image."""
+
+
+@dataclass(frozen=True, slots=True)
 class Recipe:
     """One revision of the recipe of one built-in image."""
 
@@ -59,7 +69,11 @@ class Recipe:
                 f"building {ref}: a built-in image needs the full version of a release, in the form {name}:vX.Y.Z",
                 remedy=f"correct the version; for an image on Docker Hub, write docker.io/library/{ref}",
             )
-        oldest = self.sources["oldest"]
+        releases = self.sources.get("releases")
+        if releases is not None and found[1] not in releases:
+            known = " or ".join(f"{name}:v{release}" for release in releases)
+            raise UnsupportedImage(f"building {ref}: this version is not built in", remedy=f"use {known}")
+        oldest = self.sources.get("oldest", found[1])
         if version_numbers(found[1]) < version_numbers(oldest):
             raise UnsupportedImage(f"building {ref}: the oldest built-in version is v{oldest}", remedy="use a newer version")
         return found[1]
@@ -72,6 +86,14 @@ class Recipe:
             if entry["name"] not in chosen and version_numbers(entry.get("from", "0.0.0")) <= version_numbers(release):
                 chosen[entry["name"]] = _download(entry, release, arch)
         return tuple(chosen.values())
+
+    def documents(self) -> tuple[Document, ...]:
+        """Return the manifests that the image takes from upstream."""
+        return tuple(Document(**entry) for entry in self.sources.get("documents", ()))
+
+    def supported_kubernetes(self, ref: str) -> str:
+        """Return the constraint on the version of Kubernetes for an add-on; empty for other images."""
+        return str(self.sources.get("releases", {}).get(self.release(ref), ""))
 
     def containers(self, ref: str) -> dict[str, str]:
         """Return the references of the container images that the recipe names, by a key."""

@@ -48,6 +48,8 @@ async def earlier_patches(sources: Sources, recipe: Recipe, ref: str) -> dict[st
 async def refuse_unknown(shop: Workshop, recipe: Recipe, ref: str, arch: str, error: ImageNotFound) -> None:
     """Raise an error with the nearest releases if the cause of `error` is that there is no such release."""
     name, _, version = ref.partition(":")
+    if "releases" in recipe.sources:  # they are known to exist, so only the mirror lacks it
+        return
     if name == KUBERNETES:
         if await _exists(shop.sources, recipe.downloads(ref, arch)[0].checksum):
             return

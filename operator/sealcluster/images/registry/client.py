@@ -131,13 +131,13 @@ class RegistryClient:
         """Download a file of which only the digest (hex) is known, like a blob. `on_size` is told its size once the server has named it."""
         await self._download(_Download(URL(url, encoded=True), login, Partial(self._store, digest, None, url), on_bytes, what, on_size))
 
-    async def read(self, url: str, login: Login, what: str) -> bytes:
-        """Return a small file."""
+    async def read(self, url: str, login: Login, what: str, limit: int = 0) -> bytes:
+        """Return a small file. Without a `limit`, that of manifests applies."""
         data = b""
         async for attempt in self._retries():
             with attempt:
                 async with self._transport.request("GET", URL(url, encoded=True), login, {}, what) as response:
-                    data = await read_capped(response, self._settings.limits.manifest, what)
+                    data = await read_capped(response, limit or self._settings.limits.manifest, what)
         return data
 
     async def probe(self, url: str, login: Login, what: str) -> None:

@@ -57,7 +57,7 @@ remove_rules() {
 	for tables in iptables ip6tables; do
 		[ "$(count_rules "$tables")" -eq 0 ] || "$tables-save" | grep -v -E "$our_rules|\"cali:" | "$tables-restore"
 	done
-	nft list tables 2>/dev/null | awk '$3 ~ /^(kube-proxy|cni_hostport|flannel-.*|calico)$/' | while read -r _ family table; do
+	nft list tables 2>/dev/null | awk '$3 ~ /^(kube-proxy|kube-network-policies|cni_hostport|flannel-.*|calico)$/' | while read -r _ family table; do
 		nft delete table "$family" "$table"
 	done
 	ipset list -n 2>/dev/null | grep -E '^(KUBE-|cali[46]0|cilium_)' | while read -r set; do ipset destroy "$set"; done

@@ -27,6 +27,12 @@ note_proxy_mode
 setting_names >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
 reset_kubeadm
 
+# The image's clean script removes containerd's folders only if they are empty.
+cut -c 67- "$S/managed" 2>/dev/null | grep '^/etc/containerd/certs\.d/' | while read -r path; do
+	rm -f "$R$path"
+	rmdir "$R${path%/*}" 2>/dev/null
+done
+
 save_foreign_files
 number=0
 while [ -e "$d/in/commands/$number" ]; do

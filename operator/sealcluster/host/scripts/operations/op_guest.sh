@@ -1,7 +1,9 @@
 # Unpacks an application image and runs its commands in order, up to the first that fails.
 # Uses: blame store fingerprint
-# Inputs: workdir parts in/files in/commands in/env
+# Inputs: workdir parts fresh in/files in/commands in/env
+[ -z "$fresh" ] || rm -rf "${R:-}${workdir:?}" || fail "emptying $workdir failed"
 mkdir -p "$R$workdir" || fail "preparing $workdir: mkdir failed"
+[ -z "$fresh" ] || chmod 700 "$R$workdir" || fail "preparing $workdir: chmod failed"
 unpack_parts "$R$workdir"
 put_all "$R$workdir/" || fail "writing files below $workdir: the disk may be full"
 number=0

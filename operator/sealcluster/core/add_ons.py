@@ -1,0 +1,116 @@
+"""Add-ons: application images without commands of their own, whose objects SealCluster applies, watches and removes. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable
+from dataclasses import astuple, dataclass
+
+from sealcluster.core.objects import DEFINITION, Object, ObjectId, field_at
+
+ADD_ON = "sealcluster.io/add-on"
+"""Label of such an image, with the value `true`. Also the annotation of the objects that it applies, with the name of its entry."""
+SUPPORTED_KUBERNETES = "sealcluster.io/kubernetes"
+"""Label with the versions of Kubernetes that an add-on supports, such as `>=1.31.0`."""
+KUSTOMIZATION = "manifests/kustomization.yaml"
+
+_KEPT = frozenset({("apiextensions.k8s.io", DEFINITION), ("", "Namespace"), ("", "PersistentVolume"), ("", "PersistentVolumeClaim")})
+_SHORT_LIVED = frozenset({("batch", "Job"), ("", "Pod")})
+_PACKED_CHART = re.compile(r"charts/([^/]+?)(?:-v?[0-9]+\.[0-9]+\.[0-9][^/]*)?\.tgz")
+_CHART = re.compile(r"charts/([^/]+)/Chart\.yaml")
+
+
+def holds_data(object_id: ObjectId) -> bool:
+    """Return True for the kinds that are never deleted, because other objects or data would go with them."""
+    return object_id.group_kind in _KEPT
+
+
+def may_vanish(object_id: ObjectId) -> bool:
+    """Return True for the kinds that run once, and may be deleted afterwards."""
+    return object_id.group_kind in _SHORT_LIVED
+
+
+def is_manifest(path: str) -> bool:
+    """Return True if this file of an image is a manifest, or the template of one."""
+    return path.startswith("manifests/") and path.removesuffix(".tmpl").endswith((".yaml", ".yml", ".json"))
+
+
+@dataclass(frozen=True, slots=True)
+class Chart:
+    """A Helm chart of an image. Paths are relative to the image's root."""
+
+    release: str
+    path: str
+    namespace: str
+    values: tuple[str, ...] = ()
+    """Files with values. Later ones win."""
+
+    @property
+    def arguments(self) -> list[str]:
+        """What `helm template` and `helm upgrade` have in common."""
+        values = [word for file in self.values for word in ("--values", file)]
+        return [self.release, self.path, "--namespace", self.namespace, *values]
+
+
+def charts_in(paths: Iterable[str]) -> list[Chart]:
+    """Return the charts among the files of an image."""
+    known = {path.removesuffix(".tmpl") for path in paths}
+    charts = []
+    for path in sorted(known):
+        if found := _CHART.fullmatch(path) or _PACKED_CHART.fullmatch(path):
+            values = known & {f"charts/{found[1]}.values.yaml"}
+            charts.append(Chart(found[1], path.removesuffix("/Chart.yaml"), found[1], tuple(values)))
+    return charts
+
+
+def inventory_id(name: str) -> ObjectId:
+    """Return the identity of the ConfigMap with the inventory of an add-on."""
+    return ObjectId("v1", "ConfigMap", "kube-system", f"sealcluster-add-on-{name}")
+
+
+@dataclass(frozen=True, slots=True)
+class Inventory:
+    """What an add-on has put into the cluster. It is kept there, so that a restore of etcd takes it back together with the objects."""
+
+    digest: str = ""
+    """Identity of what was applied completely; empty while a change is under way."""
+    objects: frozenset[ObjectId] = frozenset()
+    releases: frozenset[tuple[str, str]] = frozenset()
+    """Namespace and name of its Helm releases."""
+
+    def config_map(self, name: str) -> Object:
+        """Return the object that stores the inventory of the add-on with this name."""
+        place = inventory_id(name)
+        objects = "".join(json.dumps(astuple(each)) + "\n" for each in sorted(self.objects))
+        data = {"digest": self.digest, "objects": objects, "releases": json.dumps(sorted(self.releases))}
+        return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": place.namespace, "name": place.name}, "data": data}
+
+    @classmethod
+    def read(cls, config_map: Object) -> Inventory:
+        """Return the stored inventory. A damaged one counts as empty, so that the add-on is applied again and nothing is deleted."""
+        try:
+            objects = [ObjectId(*map(str, json.loads(line))) for line in field_at(config_map, "data", "objects").splitlines()]
+            releases = [(str(namespace), str(name)) for namespace, name in json.loads(config_map["data"]["releases"])]
+            return cls(str(config_map["data"]["digest"]), frozenset(objects), frozenset(releases))
+        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+            return cls()
+
+
+@dataclass(frozen=True, slots=True)
+class AddOnFacts:
+    """One observation of an add-on in the cluster."""
+
+    recorded_at: float | None
+    """Time of the add-on's entry in the state record when the observation began. It says nothing about a later change."""
+    digest: str | None = None
+    """That of its inventory; None if there is none."""
+    missing: tuple[str, ...] = ()
+    """Objects of the inventory that do not exist."""
+    tracked: str = ""
+    """Which tool tracks which of its objects; empty if none does."""
+    workloads: int = 0
+    unready: tuple[str, ...] = ()
+    """A sentence for each workload that is not ready."""
+    failing: bool = False
+    """True if a pod of one of them has an error."""

@@ -1,0 +1,113 @@
+"""Objects of a cluster's API as plain values: their identity, who manages them, and whether a workload is ready. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+Object = Mapping[str, Any]
+
+DEFINITION = "CustomResourceDefinition"
+WORKLOADS = frozenset({("apps", "Deployment"), ("apps", "DaemonSet"), ("apps", "StatefulSet"), ("apiregistration.k8s.io", "APIService")})
+"""Group and kind of the objects that tell whether an application works."""
+MAX_TEXT = 300
+"""Characters of a text from the cluster that may reach the status."""
+
+_TRACKING_MARKS = {
+    "argocd.argoproj.io/tracking-id": "Argo CD",
+    "argocd.argoproj.io/instance": "Argo CD",
+    "argocd-controller": "Argo CD",
+    "kustomize.toolkit.fluxcd.io/name": "Flux",
+    "helm.toolkit.fluxcd.io/name": "Flux",
+}
+"""Annotations, labels and field managers of the tools that apply objects from Git."""
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class ObjectId:
+    """Names one object. The namespace is ignored for a kind that has none."""
+
+    api_version: str
+    kind: str
+    namespace: str
+    name: str
+
+    @classmethod
+    def of(cls, manifest: Object, namespace: str = "") -> ObjectId:
+        """Return the identity of an object. `namespace` is for one that names none."""
+        metadata = manifest["metadata"]
+        return cls(str(manifest["apiVersion"]), str(manifest["kind"]), str(metadata.get("namespace") or namespace), str(metadata["name"]))
+
+    @property
+    def group_kind(self) -> tuple[str, str]:
+        """The API group and the kind, which stay the same in all versions."""
+        return self.api_version.rpartition("/")[0], self.kind
+
+    def __str__(self) -> str:
+        return printable(f"{self.kind} {self.namespace}/{self.name}" if self.namespace else f"{self.kind} {self.name}")
+
+
+def printable(value: object) -> str:
+    """Return a text from the cluster as one short line."""
+    return "".join(char if char.isprintable() else "?" for char in str(value).strip()[:MAX_TEXT])
+
+
+def field_at(value: object, *path: str) -> Any:
+    """Return the value below these keys; None if one is missing or leads to something else than a map."""
+    for key in path:
+        value = value.get(key) if isinstance(value, Mapping) else None
+    return value
+
+
+def annotation(found: Object, name: str) -> str:
+    """Return the value of an annotation; empty if the object lacks it."""
+    return str(field_at(found, "metadata", "annotations", name) or "")
+
+
+def condition(found: Object, kind: str) -> Object:
+    """Return the object's condition of this type; empty if it has none."""
+    conditions = field_at(found, "status", "conditions")
+    listed = conditions if isinstance(conditions, list) else []
+    return next((entry for entry in listed if field_at(entry, "type") == kind), {})
+
+
+def tracking_tool(found: Object) -> str:
+    """Return `Argo CD` or `Flux` if one of them tracks the object, and otherwise the empty text."""
+    metadata = found["metadata"]
+    managers = (entry.get("manager") for entry in metadata.get("managedFields") or ())
+    marks = {*(metadata.get("annotations") or ()), *(metadata.get("labels") or ()), *managers}
+    return next((tool for mark, tool in _TRACKING_MARKS.items() if mark in marks), "")
+
+
+def reason_not_ready(workload: Object, absent_nodes: int = 0) -> str:
+    """Return why a workload is not ready, as a predicate; empty if it is.
+
+    As long as one pod is ready, it may lack one for each of the `absent_nodes`. Those are reported elsewhere, or are in maintenance.
+    """
+    if workload["kind"] == "APIService":
+        available = condition(workload, "Available")
+        return "" if available.get("status") == "True" else printable(f"is not available: {available.get('message', 'it is new')}")
+    status = workload.get("status") or {}
+    if status.get("observedGeneration", 0) < workload["metadata"].get("generation", 1):
+        return "is being changed"
+    wanted, ready, updated = _pod_counts(workload)
+    needed = max(wanted - absent_nodes, min(wanted, 1))
+    if ready < needed:
+        return f"has {ready} of {wanted} pods ready"
+    is_outdated = updated < needed and _updates_by_itself(workload)
+    has_former_pods = workload["kind"] == "Deployment" and status.get("replicas", 0) > updated
+    return "still replaces its pods" if is_outdated or has_former_pods else ""
+
+
+def _pod_counts(workload: Object) -> tuple[int, int, int]:
+    """Return the numbers of wanted, ready and updated pods."""
+    status = workload.get("status") or {}
+    if workload["kind"] == "DaemonSet":
+        return status.get("desiredNumberScheduled", 0), status.get("numberReady", 0), status.get("updatedNumberScheduled", 0)
+    return workload["spec"].get("replicas", 1), status.get("readyReplicas", 0), status.get("updatedReplicas", 0)
+
+
+def _updates_by_itself(workload: Object) -> bool:
+    strategy = workload["spec"].get("updateStrategy") or {}
+    return strategy.get("type") != "OnDelete" and not field_at(strategy, "rollingUpdate", "partition")

@@ -1,0 +1,8 @@
+local-path:
+  standard: true
+  # The versions that this recipe builds, with the versions of Kubernetes that each supports.
+  releases:
+    0.0.37: ">=1.24.0"
+  containers:
+    provisionerImage: docker.io/rancher/local-path-provisioner:v{release}
+    helperImage: docker.io/library/busybox:1.37.0

@@ -1,0 +1,2 @@
+# Ranges and networks of unused addresses in the hosts' own network.
+addresses: []

@@ -1,0 +1,9 @@
+metrics-server:
+  standard: true
+  # The versions that this recipe builds, with the versions of Kubernetes that each supports.
+  releases:
+    0.8.1: ">=1.31.0"
+    0.7.2: ">=1.27.0"
+    0.6.4: ">=1.25.0"
+  containers:
+    serverImage: registry.k8s.io/metrics-server/metrics-server:v{release}

@@ -1,0 +1,3 @@
+replicas: 1
+# Whether the kubelets' certificates must be signed by the cluster's authority.
+verifyKubelets: true

@@ -1,0 +1,92 @@
+"""Keep containerd's settings of registries on every host as `spec.registries` has them."""
+
+from __future__ import annotations
+
+import hashlib
+
+from sealcluster.api.conditions import Reason
+from sealcluster.api.registries import RegistryAccess
+from sealcluster.core.builtin import inputs_of
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.ops import File, Job, WriteRegistries
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context, Phase
+from sealcluster.render.registries import FOLDER, Server, registry_files
+from sealcluster.rules.bootstrap import bootstrapped
+from sealcluster.rules.environment import registry_user
+from sealcluster.rules.rootfs_files import files_digest
+
+WRITE = ActionType("write", "write the settings of registries", Stops.NOTHING)
+REGISTRIES_JOB = "registries"
+
+
+class Registries(Phase):
+    """containerd reads these files at each pull, so all hosts get a change at once."""
+
+    name = "registries"
+    title = "configuring registries"
+
+    def plan(self, view: ClusterView) -> PhasePlan:
+        """Return an action for each host with our container runtime whose files differ."""
+        if not view.images or not view.registry_password or any(problem.missing_text for problem in view.problems):
+            return PhasePlan()
+        wanted = {file.path: hashlib.sha256(file.content).hexdigest() for file in _files(view)}
+        concerned = (host for host in view.desired if not host.foreign and (wanted or _present(host)))
+        hosts = [host for host in concerned if host.facts is not None and (view.joined(host) or bootstrapped(view, host))]
+        why = "they differ from spec.registries"
+        actions = tuple(Action(self.name, WRITE, host.name, why, job=REGISTRIES_JOB) for host in hosts if _present(host) != wanted)
+        return PhasePlan(actions, done=len(hosts) - len(actions), total=len(hosts))
+
+    async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Write the files, and remove those of registries that have left the spec."""
+        files = _files(view)
+        former = _present(view.hosts[action.host]).keys() - {file.path for file in files}
+        job = Job(REGISTRIES_JOB, files_digest(files), WriteRegistries(files, tuple(sorted(former))), timeout=120)
+        await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED)
+
+
+def _present(host: HostView) -> dict[str, str | None]:
+    """Return the digests of the files that this phase has written on the host, by path."""
+    files = host.facts.files if host.facts is not None else {}
+    return {path: file.actual for path, file in files.items() if file.recorded and path.startswith(f"{FOLDER}/")}
+
+
+def _files(view: ClusterView) -> tuple[File, ...]:
+    own = Server(f"http://{view.spec.registry.domain}:{view.spec.registry.port}", (registry_user(view), view.registry_password))
+    texts: dict[str, str] = {}
+    for registry in view.spec.registries or ():
+        host = "registry-1.docker.io" if registry.name == "docker.io" else registry.name
+        origin = _server(view, f"{'http' if registry.plain_http else 'https'}://{host}", registry)
+        first = [own] if _cluster_has_images_of(view, registry.name) else []
+        texts |= registry_files(registry.name, origin, [*first, *(_server(view, mirror.url, mirror) for mirror in registry.mirrors)])
+    return tuple(File(path, text.encode()) for path, text in sorted(texts.items()))
+
+
+def _cluster_has_images_of(view: ClusterView, registry: str) -> bool:
+    """Return True if the cluster's registry may have container images of this registry.
+
+    Otherwise hosts do not ask it: containerd would report its "not found" in place of a failed connection or login.
+    """
+    for image in view.any_images:
+        origins = {item.source.partition("/")[0] for item in inputs_of(image)}
+        is_unknown = not origins and bool(image.registry.blobs)
+        if is_unknown or registry in origins:
+            return True
+    return False
+
+
+def _server(view: ClusterView, url: str, access: RegistryAccess) -> Server:
+    authority = view.config_texts[access.ca_from.place] if access.ca_from is not None else ""
+    if access.ca_from is not None and "-----BEGIN CERTIFICATE-----" not in authority:
+        kind, name, key = access.ca_from.place
+        raise TerminalError(
+            f"reading caFrom of {url} in spec.registries: the key {key} of {kind} {name} has no certificate",
+            reason=Reason.INVALID_SPEC,
+            remedy="put the authority's certificate there, as PEM",
+        )
+    if not access.login_places:
+        return Server(url, None, authority)
+    user, password = (view.config_texts[place].strip("\r\n") for place in access.login_places)
+    return Server(url, (user, password), authority)

@@ -1,0 +1,127 @@
+"""What an add-on is to be: its values, its rendered files and its charts, and the identity of all that. Pure."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from sealcluster.api import ClusterImage
+from sealcluster.api.built_in import add_on_name
+from sealcluster.api.conditions import Reason
+from sealcluster.core import yaml_reader
+from sealcluster.core.add_ons import KUSTOMIZATION, Chart, charts_in
+from sealcluster.core.builtin import is_chart
+from sealcluster.core.digest import digest, digest_items
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.images import ImageInfo
+from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.core.ops import File
+from sealcluster.core.view import ClusterView
+from sealcluster.render.cache import SizedCache
+from sealcluster.render.manifests import merged
+from sealcluster.rules.environment import add_on_env
+from sealcluster.rules.rootfs_files import add_on_files, files_digest
+
+VERSION = "version"
+FILES = "files"
+VALUE_PREFIX = "values."
+"""Keys of `AddOn.inputs`."""
+_SHORT = 12
+_MAX_VALUES = 4 << 20
+_parsed: SizedCache[str] = SizedCache(4 << 20)
+"""Values as JSON, by their YAML. Every plan needs them."""
+
+
+@dataclass(frozen=True)
+class AddOn:
+    """An add-on as the spec wants it."""
+
+    image: ImageInfo
+    files: tuple[File, ...] = field(repr=False)
+    """Its rendered templates, its changed files, and the spec's values for each chart."""
+    charts: tuple[Chart, ...]
+    kustomized: bool
+    inputs: Mapping[str, str]
+    """A short digest of each thing that it is made from."""
+
+    @property
+    def name(self) -> str:
+        """The name of its entry in `spec.images`."""
+        return self.image.name
+
+    @property
+    def digest(self) -> str:
+        """The identity of everything that it is made from."""
+        return digest_items(self.inputs.items())
+
+
+def wanted_add_on(view: ClusterView, name: str) -> AddOn:
+    """Return the add-on with this name. Raises TerminalError if its values or templates cannot be read."""
+    # Each architecture has an image of its own. All have the same manifests.
+    image = next(image for image in view.images[min(view.images)] if image.name == name)
+    entry = view.spec.image(name)
+    assert entry is not None
+    values, env = given_values(view, entry), add_on_env(view, image)
+    data = {"Values": {**env, **effective_values(view, entry, image)}, "Cluster": _cluster_data(view)}
+    files = add_on_files(view, image, env, data)
+    paths = [*image.small_files, *image.templates, *image.opaque, *(file.path for file in files)]
+    charts, value_files = _charts(entry, charts_in(paths), values)
+    # People who can read the inventory must not be able to try out passwords against it.
+    salt = view.registry_password
+    inputs = {VERSION: image.digest, FILES: digest(files_digest(files), *(chart.namespace for chart in charts))}
+    inputs |= {f"{VALUE_PREFIX}{key}": json.dumps(value, sort_keys=True) for key, value in values.items()}
+    short = {key: digest(salt, text)[:_SHORT] for key, text in inputs.items()}
+    return AddOn(image, (*files, *value_files), charts, KUSTOMIZATION in paths, short)
+
+
+def given_values(view: ObservedCluster, entry: ClusterImage) -> dict[str, Any]:
+    """Return the values of an entry, with those from Secrets and ConfigMaps. Raises TerminalError if one of these is no YAML map."""
+    values: dict[str, Any] = {}
+    for source in entry.values_from or ():
+        kind, name, key = source.place
+        values = merged(values, _read_values(view.config_texts.get(source.place, ""), f"the key {key} of {kind} {name}"))
+    return dict(merged(values, entry.values or {}))
+
+
+def effective_values(view: ObservedCluster, entry: ClusterImage, image: ImageInfo) -> dict[str, Any]:
+    """Return the defaults in the image's values.yaml, overridden by the values of the entry."""
+    defaults = _read_values(image.small_files.get("values.yaml", ""), f"values.yaml of image {image.name}")
+    given = {key: value for key, value in given_values(view, entry).items() if value is not None}
+    return dict(merged(defaults, given))
+
+
+def _read_values(text: str, what: str) -> dict[str, Any]:
+    def as_json() -> str:
+        try:
+            documents = [document for document in yaml_reader.load_manifests(text, _MAX_VALUES) if document is not None]
+            problem = "" if len(documents) < 2 and all(isinstance(document, dict) for document in documents) else "is not one map"
+            result = json.dumps(documents[0] if documents else {})
+        except (*yaml_reader.UNREADABLE, TypeError) as error:
+            problem = yaml_reader.describe(error)
+        if problem:
+            raise TerminalError(f"reading values: {what} {problem}", reason=Reason.INVALID_SPEC, remedy="write the values as a YAML map")
+        return result
+
+    values: dict[str, Any] = json.loads(_parsed.get(digest(text), as_json, len))
+    return values
+
+
+def _cluster_data(view: ClusterView) -> dict[str, object]:
+    """Return what templates see as `.Cluster`."""
+    names = {add_on_name(entry.ref) for entry in view.spec.images if not entry.is_removed}
+    return {"hasLoadBalancers": "metallb" in names}
+
+
+def _charts(entry: ClusterImage, found: list[Chart], values: Mapping[str, Any]) -> tuple[tuple[Chart, ...], list[File]]:
+    """Return the charts as they are installed, and a file with the spec's values for each. Of several, each has its own key."""
+    charts, files = [], []
+    for chart in found:
+        own = values if len(found) == 1 else values.get(chart.release) or {}
+        files.append(File(f"charts/{chart.release}.spec-values.json", json.dumps(own).encode()))
+        charts.append(replace(chart, values=(*chart.values, files[-1].path)))
+    if is_chart(entry.ref):
+        namespace = entry.chart.namespace if entry.chart is not None else None
+        charts = [replace(chart, release=entry.name, namespace=namespace or entry.name) for chart in charts]
+    return tuple(charts), files

@@ -1,0 +1,54 @@
+"""The state of each add-on, and the warnings of a cluster. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from sealcluster.api import AddOnState, AddOnStatus
+from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
+from sealcluster.core.builtin import UNPACKED
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.images import ImageInfo
+from sealcluster.core.observed_cluster import is_add_on
+from sealcluster.core.plan import PhasePlan
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.application_images import ApplicationImages
+from sealcluster.rules.add_ons import Verdict, judge_add_on
+from sealcluster.status.conditions import shorten
+
+
+def add_on_statuses(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[AddOnStatus, ...]:
+    """Return the status of each add-on whose image is known, in the order of the spec."""
+    plan = plans.get(ApplicationImages.name, PhasePlan())
+    verdicts = ((image.name, _verdict(view, plan, image)) for image in view.any_images if is_add_on(view.spec, image))
+    return tuple(
+        AddOnStatus(name=name, state=verdict.state, message=shorten(verdict.text, MAX_WARNING) or None) for name, verdict in verdicts
+    )
+
+
+def _verdict(view: ClusterView, plan: PhasePlan, image: ImageInfo) -> Verdict:
+    problems = [problem for problem in plan.problems if problem.subject == image.name]
+    keys = (action.key for action in plan.actions if action.subject == image.name)
+    problems += [view.failures[key].problem for key in keys if key in view.failures]
+    if problems:
+        return Verdict(AddOnState.FAILED, problems[0].message)
+    try:
+        return judge_add_on(view, image)
+    except TerminalError as error:  # the phase does not plan during a restore
+        return Verdict(AddOnState.FAILED, error.message)
+
+
+def warnings(view: ClusterView) -> tuple[str, ...]:
+    """Return what people should know of the cluster although it prevents nothing."""
+    return tuple(shorten(text, MAX_WARNING) for text in _warnings(view))[:MAX_WARNINGS]
+
+
+def _warnings(view: ClusterView) -> Iterator[str]:
+    if view.network.ignored_policy:
+        yield (
+            f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "
+            "add the add-on kube-network-policies, which turns all of them on"
+        )
+    for image in view.applications:
+        if unpacked := image.labels.get(UNPACKED):
+            yield f"{image.name} names images that are not packed; if pods need them offline, list them in its chart.images: {unpacked}"
