@@ -34,7 +34,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
-from simulator import clock, specs
+from simulator import add_ons, clock, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
@@ -68,6 +68,8 @@ FIRST_WITH_EVERYTHING = 10000
 """From this seed on, all operations are mixed, and a cluster may have built-in images or be adopted."""
 FIRST_WITH_POD_NETWORK = 20000
 """From this seed on, clusters have the built-in pod network, for which Ready waits, and it breaks."""
+FIRST_WITH_ADD_ONS = 40000
+"""From this seed on, add-ons are installed, changed, damaged and removed between the other operations."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
 _FOREIGN_KEYS = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}}}
@@ -87,6 +89,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
             names.insert(rng.randrange(len(names)), "convert")
         if seed >= FIRST_WITH_POD_NETWORK and origin != ["adopt"]:
             names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
+        if seed >= FIRST_WITH_ADD_ONS and origin != ["adopt"]:
+            names = _with_add_ons(rng, names)
         return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
@@ -95,6 +99,15 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     if seed % 4 == 1 and seed >= FIRST_WITH_FULL_ETCD:
         names.insert(rng.randrange(len(names) + 1), "full-etcd")
     return size, names
+
+
+def _with_add_ons(rng: random.Random, names: list[str]) -> list[str]:
+    """Return these operations with some on add-ons in between, of which the first installs one."""
+    mixed = list(names)
+    for name in rng.choices(tuple(ADD_ONS), k=rng.randrange(2, 5)):
+        mixed.insert(rng.randrange(len(mixed) + 1), name)
+    mixed.insert(rng.randrange(min(map(mixed.index, ADD_ONS.keys() & mixed)) + 1), "add-on")
+    return mixed
 
 
 def run(seed: int) -> tuple[Outcome, Counter[str]]:
@@ -114,7 +127,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ORIGINS)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ORIGINS)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -147,6 +160,7 @@ class Administrator:
         self._removed: dict[str, dict[str, Any]] = {}
         """Entries that were taken out of spec.hosts."""
         sim.on_report = self._checks.report
+        add_ons.push(sim)
 
     async def create(self) -> None:
         """Create the cluster."""
@@ -183,6 +197,7 @@ class Administrator:
         self._give_up_lost_hosts()
         for _ in range(round(PATIENCE / 30)):
             if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
+                self._checks.add_ons()
                 return "Ready"
             self._do_as_asked()
         if self._lost and (last := self._report()) is not None and names_a_way_out(last):
@@ -472,6 +487,34 @@ class Administrator:
         kube.network_deleted = True
         await self.wait(120, until=lambda report: not report.ready)
 
+    def _add_ons(self) -> list[dict[str, Any]]:
+        return [entry for entry in self._spec["images"] if entry["name"] in add_ons.NAMES]
+
+    async def install_add_on(self) -> None:
+        """Add an add-on, or take its removal back."""
+        name = self._rng.choice(add_ons.NAMES)
+        if name not in (entry["name"] for entry in self._add_ons()):
+            self._spec["images"].append(add_ons.entry(name))
+        next(entry for entry in self._add_ons() if entry["name"] == name).pop("mode", None)
+        self._apply()
+
+    async def change_add_on(self) -> None:
+        """Change a value of an add-on, and perhaps its version."""
+        entry = self._rng.choice(self._add_ons())
+        entry |= add_ons.entry(entry["name"], self._rng.choice(("v1", "v2")), values={"greeting": f"number {self._new_value()}"})
+        self._apply()
+
+    async def delete_workload(self) -> None:
+        """Somebody deletes the Deployment of an add-on, and waits for as long as it may take to notice that."""
+        workload = add_ons.deployment(self._rng.choice(self._add_ons())["name"])
+        add_ons.api(self._sim).delete(workload)
+        await self.wait(120, until=lambda _report: add_ons.api(self._sim).find(workload) is not None)
+
+    async def remove_add_on(self) -> None:
+        """Ask for the removal of an add-on."""
+        self._rng.choice(self._add_ons())["mode"] = "Remove"
+        self._apply()
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -508,6 +551,12 @@ EDITS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
 NETWORK: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "closed-tunnel": Administrator.close_tunnel,
     "deleted-network": Administrator.delete_network,
+}
+ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "add-on": Administrator.install_add_on,
+    "add-on-value": Administrator.change_add_on,
+    "deleted-workload": Administrator.delete_workload,
+    "removed-add-on": Administrator.remove_add_on,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import lru_cache
 
+from sealcluster.api import ClusterImage
 from sealcluster.pki.encryption import encryption_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.status.report import Report
-from simulator import invariants, upgrades
+from simulator import add_ons, invariants, upgrades
 from simulator.model import certificate_texts
 from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
@@ -56,6 +57,25 @@ class Checks:
         self._record(self._refused_certificates(members, servers))
         self._record(self._displaced_backup())
         self._record(self._repeated_requests())
+
+    def add_ons(self) -> None:
+        """Record how the add-ons of a Ready cluster differ from the spec. The model itself notices deleted definitions and claims."""
+        assert self._sim.desired is not None
+        for entry in self._sim.desired.spec.images:
+            if entry.name in add_ons.NAMES:
+                self._record(self._wrong_add_on(entry))
+
+    def _wrong_add_on(self, entry: ClusterImage) -> Iterator[str]:
+        api = add_ons.api(self._sim)
+        wanted = None if entry.is_removed else (entry.values or {}).get("greeting", add_ons.DEFAULT_GREETING)
+        if (found := add_ons.greeting(self._sim, entry.name)) != wanted:
+            yield f"Ready although {entry.name} has the greeting {found!r} instead of {wanted!r}"
+        if not (entry.is_removed or api.is_ready(add_ons.deployment(entry.name))):
+            yield f"Ready although the Deployment of {entry.name} is not"
+        if api.select("apps/v1", "Deployment", entry.name) and entry.is_removed:
+            yield f"Ready although the Deployment of {entry.name} is not removed"
+        if bool(api.select("v1", "Service", entry.name)) != (entry.ref.endswith(":v1") and not entry.is_removed):
+            yield f"Ready although the Services of {entry.name} are not those of the spec"
 
     def _record(self, violations: Iterator[str]) -> None:
         for text in violations:

@@ -18,6 +18,7 @@ from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, HostFacts, 
 from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import (
     PKI,
@@ -326,3 +327,18 @@ class _CountedWorkload:
     async def decide(self, request: ServingRequest, *, approve: bool) -> None:
         verb = "approve" if approve else "deny"
         await self._effects.change(f"workload: {verb} {request.node}", lambda: self._inner.decide(request, approve=approve))
+
+    async def find_object(self, object_id: ObjectId) -> Object | None:
+        return await self._effects.read(lambda: self._inner.find_object(object_id))
+
+    async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
+        return await self._effects.read(lambda: self._inner.list_objects(api_version, kind, namespace, labels))
+
+    async def apply_object(self, manifest: Object) -> Object:
+        return await self._effects.change(f"workload: apply {ObjectId.of(manifest)}", lambda: self._inner.apply_object(manifest))
+
+    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
+        await self._effects.change(f"workload: delete {object_id}", lambda: self._inner.delete_object(object_id, uid))
+
+    async def pod_error(self, workload: Object) -> str:
+        return await self._effects.read(lambda: self._inner.pod_error(workload))

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from itertools import pairwise
 from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.images import version_numbers
+from sealcluster.core.objects import ObjectId
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
 from sealcluster.engine.executor import FENCE
 from sealcluster.phases.distribute_rootfs import PREPARE_JOB
@@ -15,6 +17,7 @@ from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in
 from simulator.model.machine import MANIFESTS, Machine
 from simulator.model.model import Model
+from simulator.model.objects import StoredObject
 from simulator.simulation import Simulation
 
 OPTIONAL_STEPS = frozenset({FENCE, PREPARE_JOB})
@@ -162,7 +165,14 @@ def model_state(model: Model, cluster_id: str) -> dict[str, Any]:
         "voters": sorted(m.name for m in kube.etcd.voters()) if kube else [],
         "learners": len(kube.etcd.members) - len(kube.etcd.voters()) if kube else 0,
         "applications": sorted(kube.guests) if kube else [],
+        "objects": _objects(kube.objects) if kube else {},
     }
+
+
+def _objects(objects: Mapping[ObjectId, StoredObject]) -> dict[str, Any]:
+    """The applied objects without their metadata. Helm's records count attempts, and an inventory's digest has a random salt."""
+    bodies = {str(key): stored.body for key, stored in objects.items() if not key.name.startswith("sh.helm.release.")}
+    return {name: (body.get("spec"), {**body.get("data", {}), "digest": ""}) for name, body in bodies.items()}
 
 
 def held_addresses(model: Model) -> list[str]:

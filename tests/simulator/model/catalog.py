@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
+from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
 from sealcluster.core.images import ImageInfo, Part, RegistryTree
 from sealcluster.images.manifest import MANIFEST_TYPES
@@ -170,6 +171,29 @@ def application(ref: str, name: str, arch: str = "amd64", *, script: str = "", l
         labels=dict(labels or {}),
         commands=("bash install.sh",),
         parts=parts,
+        registry=_tree((f"{name}/{name}:v1",), arch, content),
+    )
+    return Built(info, content)
+
+
+def add_on(ref: str, name: str, files: Mapping[str, str], arch: str = "amd64", *, labels: Mapping[str, str] | None = None) -> Built:
+    """An add-on with these files, by path. Like a real image, it has a part for each folder."""
+    content: dict[str, bytes] = {}
+    folders: dict[str, dict[str, bytes]] = {}
+    for path, text in sorted(files.items()):
+        folders.setdefault(path.partition("/")[0] if "/" in path else "root", {})[path] = text.encode()
+    parts = tuple(_part(folder, packed, content) for folder, packed in folders.items())
+    templates = {path: text for path, text in files.items() if path.startswith("manifests/") and path.endswith(".tmpl")}
+    info = ImageInfo(
+        ref=ref,
+        name=name,
+        digest="sha256:" + hashlib.sha256("".join((ref, *content)).encode()).hexdigest(),
+        arch=arch,
+        type="application",
+        labels={ADD_ON: "true", **(labels or {})},
+        parts=parts,
+        templates=templates,
+        small_files={path: text for path, text in files.items() if path not in templates},
         registry=_tree((f"{name}/{name}:v1",), arch, content),
     )
     return Built(info, content)

@@ -241,7 +241,8 @@ def _pull(run: Execution, image: str) -> None:
 
 
 def _mirror(run: Execution) -> Tree:
-    mirrors = [p.removeprefix(f"{MIRRORS}/").partition("/")[0] for p in run.machine.files.below(MIRRORS)]
+    folders = (path.removeprefix(f"{MIRRORS}/").partition("/")[0] for path in run.machine.files.below(MIRRORS))
+    mirrors = [name for name in folders if "spec.registries" not in run.machine.files.text(f"{MIRRORS}/{name}/hosts.toml")]
     if not mirrors:
         raise Failed(1, "crictl: no mirror is configured")
     name, _, port = mirrors[0].rpartition(":")

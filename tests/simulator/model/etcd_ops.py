@@ -34,6 +34,7 @@ CONTENT = (
     "nodes",
     "tokens",
     "guests",
+    "objects",
     "cni",
     "network_deleted",
     "configured",

@@ -26,6 +26,7 @@ from sealcluster.core.ops import (
     StartUnits,
     WriteBalancer,
     WriteHosts,
+    WriteRegistries,
 )
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import certificate_texts, configs, etc_hosts, foreign, kubeadm
@@ -109,9 +110,20 @@ async def put_files(run: Execution, op: PutFiles | WriteBalancer) -> None:
         run.machine.managed.pop(path, None)
 
 
+@simulates(WriteRegistries, seconds=(0.05, 0.4))
+async def write_registries(run: Execution, op: WriteRegistries) -> None:
+    """Like `put_files`, but it writes nothing if one of the files is somebody else's and has another content."""
+    for file in op.files:
+        if file.path not in run.machine.managed and run.machine.files.read(file.path) not in (None, file.content):
+            raise Failed(1, f"{file.path} is not SealCluster's: put what it says into spec.registries, and delete it")
+    await put_files(run, op)
+
+
 @simulates(Guest, seconds=(1.0, 15.0))
 async def guest(run: Execution, op: Guest) -> None:
     """Unpack an application image and run its commands. Stops at the first one that fails."""
+    if op.fresh:
+        run.machine.files.remove(op.workdir)
     for content in read_parts(run, op.parts):
         for path, data, mode in unpack(content):
             run.machine.files.write(f"{op.workdir}/{path}", data, mode)

@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from sealcluster.core.facts import ServingRequest
+from sealcluster.core.objects import ObjectId
 from simulator.model.etcd import EtcdCluster
+from simulator.model.objects import StoredObject
 
 Taint = tuple[str, str, str]
 CONTROL_PLANE_TAINT: Taint = ("node-role.kubernetes.io/control-plane", "", "NoSchedule")
@@ -87,6 +89,10 @@ class ModelKube:
     """True if somebody has deleted the pod network's DaemonSet. Nodes stay Ready, because its files stay on the hosts."""
     guests: set[str] = field(default_factory=set)
     """Names of the applied applications."""
+    objects: dict[ObjectId, StoredObject] = field(default_factory=dict)
+    """What add-ons, Helm and people have applied."""
+    crashing_workloads: dict[str, str] = field(default_factory=dict)
+    """Name of a Deployment or DaemonSet to the last line of its pods, which crash."""
     blocked_evictions: dict[str, str] = field(default_factory=dict)
     """Node name to the reason why a disruption budget blocks evictions."""
     signing_duration: float = 365 * 86400.0

@@ -1,7 +1,8 @@
 """A small shell for scripts of fake images and of contract tests.
 
-Commands: ``bash FILE``, ``cd``, ``export``, ``echo [>> FILE]``, ``touch``, ``sleep``, ``exit``, ``true``, ``false``, ``test -f``, and
-``model VERB …``, which stands for the work of a real image's script. Contract tests may also run on real machines, so they never use ``model``.
+Commands: ``bash FILE``, ``cd``, ``export``, ``echo [>> FILE]``, ``touch``, ``sleep``, ``exit``, ``true``, ``false``, ``test -f``,
+``helm upgrade``, ``kubectl``, and ``model VERB …``, which stands for the work of a real image's script.
+Contract tests may also run on real machines, so they never use ``model``.
 """
 
 from __future__ import annotations
@@ -12,8 +13,8 @@ import re
 import shlex
 from collections.abc import Awaitable, Callable, Mapping
 
+from simulator.model import helm
 from simulator.model.execution import Execution, Failed
-from simulator.model.machine import ADMIN_CONF
 
 MIRRORS = "/etc/containerd/certs.d"
 BINARIES = ("kubeadm", "kubelet", "kubectl")
@@ -43,6 +44,10 @@ async def _command(run: Execution, cwd: str, words: list[str], env: Mapping[str,
         await _script(run, cwd, rest, env, depth)
     elif word == "model":
         await _model(run, [posixpath.normpath(f"{cwd}/{w}") if w.startswith(".") else w for w in rest], env)
+    elif words[:3] == ["helm", "upgrade", "--install"]:
+        await helm.upgrade(run, cwd, rest)
+    elif words[:3] == ["kubectl", "delete", "secret"]:
+        helm.delete_secrets(run, rest)
     elif word == "sleep":
         await asyncio.sleep(float(rest[0]))
     else:
@@ -148,11 +153,7 @@ async def _remove_kubelet(run: Execution, words: list[str], env: Mapping[str, st
 
 async def _apply(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
     """``kubectl apply`` of an application. The application ``cni`` provides the network."""
-    kube = run.model.control_planes.of(run.machine)
-    if kube is None or not run.machine.files.exists(ADMIN_CONF):
-        raise Failed(1, "kubectl: no configuration: connection to the server localhost:8080 was refused")
-    if not run.model.control_planes.api_at(run.machine, kube.domain, kube.port, kube, run.now):
-        raise Failed(1, f"kubectl: dial tcp {kube.domain}:{kube.port}: connection refused")
+    kube = helm.reached_cluster(run)
     kube.guests.add(words[0])
     if words[0] == "cni":
         kube.cni, kube.network_deleted = True, False

@@ -19,6 +19,9 @@ RANGES: dict[str, tuple[float, float]] = {
     "image-pull": (0.5, 20.0),
     "learner-sync": (0.5, 4.0),
     "pod-eviction": (0.5, 5.0),
+    "definition": (0.5, 3.0),
+    "workload": (5.0, 20.0),
+    "helm-request": (0.1, 1.0),
 }
 """Kind of work to its shortest and longest duration in seconds. `simulates` adds the operations, by class name."""
 

@@ -10,11 +10,13 @@ from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
+from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from simulator.model.etcd import NO_SPACE
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
+from simulator.model.objects import ObjectApi
 
 
 class ModelWorkloads:
@@ -186,6 +188,29 @@ class ModelWorkload:
             kube.serving[found.node] = found.names
         elif found is not None:
             kube.request_serving_certificate(found.node, kube.nodes[found.node].addresses)
+
+    async def find_object(self, object_id: ObjectId) -> Object | None:
+        """Return the object, if it exists."""
+        return self._objects(await self._kube(f"reading {object_id}")).find(object_id)
+
+    async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
+        """Return the objects of a kind that match a label selector."""
+        return self._objects(await self._kube(f"listing the kind {kind}")).select(api_version, kind, namespace, labels)
+
+    async def apply_object(self, manifest: Object) -> Object:
+        """Apply an object on the server."""
+        return self._objects(await self._writable(f"applying {ObjectId.of(manifest)}")).apply(manifest)
+
+    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
+        """Delete an object if its UID matches."""
+        self._objects(await self._kube(f"deleting {object_id}")).delete(object_id, uid)
+
+    async def pod_error(self, workload: Object) -> str:
+        """Return why the pods of a workload crash."""
+        return self._objects(await self._kube(f"listing the pods of {ObjectId.of(workload)}")).pod_error(workload)
+
+    def _objects(self, kube: ModelKube) -> ObjectApi:
+        return ObjectApi(self._model, kube, "sealcluster")
 
     def _node(self, kube: ModelKube, name: str) -> ModelNode:
         node = kube.nodes.get(name)

@@ -1,0 +1,173 @@
+"""Objects of any kind in a cluster's API: definitions, namespaces, webhooks and workloads, with their delays and refusals."""
+
+from __future__ import annotations
+
+import copy
+import re
+from dataclasses import dataclass, field
+from functools import reduce
+from typing import TYPE_CHECKING, Any
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import TerminalError, TransientError, UnknownKind
+from sealcluster.core.objects import DEFINITION, Object, ObjectId
+from simulator.fake_api.patches import merge
+
+if TYPE_CHECKING:
+    from simulator.model.kube import ModelKube
+    from simulator.model.model import Model
+
+WEBHOOK = "ValidatingWebhookConfiguration"
+WORKLOADS = ("Deployment", "DaemonSet")
+WITH_DATA = (DEFINITION, "Namespace", "PersistentVolumeClaim")
+"""Only a person may delete objects of these kinds."""
+PERSON = "kubectl"
+"""The field manager of a person."""
+
+_NAMESPACED = {
+    ("v1", "Namespace"): False,
+    ("v1", "ConfigMap"): True,
+    ("v1", "Secret"): True,
+    ("v1", "Service"): True,
+    ("v1", "PersistentVolumeClaim"): True,
+    ("apps/v1", "Deployment"): True,
+    ("apps/v1", "DaemonSet"): True,
+    ("storage.k8s.io/v1", "StorageClass"): False,
+    ("apiextensions.k8s.io/v1", DEFINITION): False,
+    ("admissionregistration.k8s.io/v1", WEBHOOK): False,
+}
+_FIRST_NAMESPACES = ("default", "kube-system")
+_REQUIREMENT = re.compile(r"([\w./-]+)(?:=([\w.-]*)| in \(([^)]*)\))")
+
+
+@dataclass
+class StoredObject:
+    """One object in etcd."""
+
+    uid: str
+    fields: dict[str, Object] = field(default_factory=dict)
+    """What each manager has applied. Later ones win."""
+    generation: int = 0
+    works_at: float = 0.0
+    """When its controller has carried out its latest spec."""
+
+    @property
+    def body(self) -> dict[str, Any]:
+        """The fields of all managers."""
+        return copy.deepcopy(reduce(merge, self.fields.values(), {}))
+
+
+@dataclass
+class ObjectApi:
+    """One cluster's objects as a client sees them. The DaemonSet `cni` provides the cluster's network."""
+
+    model: Model
+    kube: ModelKube
+    manager: str = PERSON
+
+    def find(self, object_id: ObjectId) -> Object | None:
+        """Return the object; None if it does not exist, or its kind is unknown."""
+        key = self._key(object_id)
+        return self._served(key) if key in self.kube.objects else None
+
+    def select(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
+        """Return the objects of a kind that match a label selector."""
+        self._known_key(ObjectId(api_version, kind, namespace, ""))
+        found = [self._served(key) for key in sorted(self.kube.objects) if key.kind == kind and namespace in ("", key.namespace)]
+        allowed = {name: re.split(r", ?", value or values) for name, value, values in _REQUIREMENT.findall(labels)}
+        return [each for each in found if all(each["metadata"].get("labels", {}).get(name) in allowed[name] for name in allowed)]
+
+    def apply(self, manifest: Object) -> Object:
+        """Replace the fields of this manager, and return the object."""
+        key = self._known_key(ObjectId.of(manifest))
+        self._admit(key, manifest)
+        stored = self.kube.objects.setdefault(key, StoredObject(f"{key}@{self.model.now()}"))
+        former = stored.body
+        stored.fields.pop(self.manager, None)
+        stored.fields[self.manager] = copy.deepcopy(manifest)
+        if not former or stored.body.get("spec") != former.get("spec"):
+            stored.generation += 1
+            stored.works_at = self.model.now() + self.model.timing.sample("workload" if key.kind in WORKLOADS else "definition", key.name)
+        if stored.body != former:
+            self.model.note(f"{self.manager}: {'changes' if former else 'creates'} {key}")
+        if (key.kind, key.name) == ("DaemonSet", "cni"):
+            self.kube.cni, self.kube.network_deleted = True, False
+        return self._served(key)
+
+    def delete(self, object_id: ObjectId, uid: str = "") -> None:
+        """Delete the object, and what is in a namespace or of a definition's kind. With `uid`, only if it has that one."""
+        key = self._key(object_id)
+        if key is None or key not in self.kube.objects or uid not in ("", self.kube.objects[key].uid):
+            return
+        if key.kind in WITH_DATA and self.manager != PERSON:
+            self.model.violate(f"{self.manager} has deleted the {key}")
+        self.model.note(f"{self.manager}: deletes {key}")
+        body = self.kube.objects.pop(key).body
+        for other in list(self.kube.objects):
+            is_inside = key.kind == "Namespace" and other.namespace == key.name
+            if is_inside or (key.kind == DEFINITION and other.group_kind == _defined(body)):
+                del self.kube.objects[other]
+
+    def pod_error(self, workload: Object) -> str:
+        """Return why the pods of a workload crash; empty if they do not."""
+        line = self.kube.crashing_workloads.get(workload["metadata"]["name"], "")
+        return f"a pod keeps crashing (exit code 1): {line}" if line else ""
+
+    def is_ready(self, object_id: ObjectId) -> bool:
+        """Return True if this workload exists, and its pod is ready."""
+        stored = self.kube.objects.get(object_id)
+        if stored is None or stored.works_at > self.model.now() or object_id.name in self.kube.crashing_workloads:
+            return False
+        return any(node.ready for node in self.kube.nodes.values())
+
+    def _admit(self, key: ObjectId, manifest: Object) -> None:
+        if key.namespace not in ("", *_FIRST_NAMESPACES) and ObjectId("v1", "Namespace", "", key.namespace) not in self.kube.objects:
+            raise TransientError(f'applying {key}: 404 namespaces "{key.namespace}" not found', reason=Reason.ADD_ON_FAILED)
+        if key.kind in (DEFINITION, "PersistentVolumeClaim", *WORKLOADS) and "spec" not in manifest and key not in self.kube.objects:
+            raise TerminalError(f"applying {key}: 422 spec: Required value", reason=Reason.ADD_ON_FAILED)
+        hooks = (hook for other, stored in self.kube.objects.items() if other.kind == WEBHOOK for hook in stored.body["webhooks"])
+        for hook in hooks:
+            service = hook["clientConfig"]["service"]
+            is_asked = any(key.group_kind[0] in rule["apiGroups"] for rule in hook["rules"])
+            if is_asked and not self.is_ready(ObjectId("apps/v1", "Deployment", service["namespace"], service["name"])):
+                problem = f'applying {key}: 500 failed calling webhook "{hook["name"]}": connection refused'
+                raise TransientError(problem, reason=Reason.ADD_ON_FAILED)
+
+    def _key(self, object_id: ObjectId) -> ObjectId | None:
+        """Return the identity under which the object is stored; None if the API does not serve its kind."""
+        namespaced = _NAMESPACED.get((object_id.api_version, object_id.kind))
+        for key, stored in self.kube.objects.items() if namespaced is None else ():
+            if key.kind == DEFINITION and stored.works_at <= self.model.now() and _defined(stored.body) == object_id.group_kind:
+                namespaced = stored.body["spec"]["scope"] == "Namespaced"
+        if namespaced is None:
+            return None
+        return ObjectId(object_id.api_version, object_id.kind, (object_id.namespace or "default") if namespaced else "", object_id.name)
+
+    def _known_key(self, object_id: ObjectId) -> ObjectId:
+        key = self._key(object_id)
+        if key is None:
+            raise UnknownKind(f"the cluster has no kind {object_id.kind} in {object_id.api_version}", reason=Reason.ADD_ON_FAILED)
+        return key
+
+    def _served(self, key: ObjectId) -> Object:
+        stored = self.kube.objects[key]
+        body = stored.body
+        body["metadata"].pop("namespace", None)
+        body["metadata"] |= {"namespace": key.namespace} if key.namespace else {}
+        body["metadata"] |= {"uid": stored.uid, "generation": stored.generation, "managedFields": [{"manager": m} for m in stored.fields]}
+        if key.kind == DEFINITION:
+            body["status"] = {"conditions": [{"type": "Established", "status": str(stored.works_at <= self.model.now())}]}
+        elif key.kind in WORKLOADS:
+            wanted = body["spec"].get("replicas", 1)
+            ready = wanted if self.is_ready(key) else 0
+            if key.kind == "Deployment":
+                counts = {"replicas": wanted, "updatedReplicas": wanted, "readyReplicas": ready}
+            else:
+                counts = {"desiredNumberScheduled": wanted, "updatedNumberScheduled": wanted, "numberReady": ready}
+            body["status"] = {"observedGeneration": stored.generation, **{name: count for name, count in counts.items() if count}}
+        return body
+
+
+def _defined(definition: Object) -> tuple[str, str]:
+    """Return the group and the kind that a definition adds."""
+    return definition["spec"]["group"], definition["spec"]["names"]["kind"]
