@@ -114,9 +114,9 @@ def test_defaults_and_immutability_are_part_of_the_descriptions() -> None:
     assert [path for path in immutable if "Cannot be changed once the first host is being set up: " not in spec[path]["description"]] == []
 
 
-def test_free_form_are_only_the_kubeadm_documents() -> None:
+def test_free_form_are_only_the_kubeadm_documents_and_values() -> None:
     free = {path for path, node in NODES.items() if node.get("x-kubernetes-preserve-unknown-fields")}
-    assert free == {f".spec.kubeadm.{name}" for name in ("cluster", "init", "join", "kubelet", "kubeProxy")}
+    assert free == {".spec.images[].values", *(f".spec.kubeadm.{name}" for name in ("cluster", "init", "join", "kubelet", "kubeProxy"))}
 
 
 def test_no_field_of_the_spec_asks_for_a_secret() -> None:

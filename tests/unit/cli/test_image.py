@@ -19,7 +19,7 @@ from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.builders import files, rootfs
-from unit.images.upstream import ARCHITECTURES, Upstream
+from unit.images.upstream import ADD_ON_CONTAINERS, ARCHITECTURES, DOCUMENTS, METALLB_MANIFEST, Upstream
 
 KUBERNETES, FLANNEL = "kubernetes:v1.34.3", "flannel:v0.28.11"
 DEPLOYMENT = """apiVersion: apps/v1
@@ -36,7 +36,7 @@ echo '{DEPLOYMENT.format("quay.io/acme/web:2")}'
 
 
 @pytest.fixture
-def upstream() -> Iterator[Upstream]:
+def upstream(monkeypatch: pytest.MonkeyPatch) -> Iterator[Upstream]:
     """In a thread, because each command runs an event loop of its own."""
     loop, server = asyncio.new_event_loop(), Upstream()
     loop.run_until_complete(server.__aenter__())
@@ -44,6 +44,7 @@ def upstream() -> Iterator[Upstream]:
     thread.start()
     server.add_kubernetes("v1.34.3")
     server.add_flannel()
+    server.add_add_ons(monkeypatch)
     yield server
     asyncio.run_coroutine_threadsafe(server.__aexit__(), loop).result()
     loop.call_soon_threadsafe(loop.stop)
@@ -164,6 +165,7 @@ def test_an_image_that_is_pinned_by_digest_keeps_its_index(image, upstream: Upst
         ({"image.yaml": "image: [a]"}, 2, "unknown field 'image'"),
         ({"image.yaml": "env: {version: 1.10}"}, 2, "env.version must be text"),
         ({"image.yaml": "cmd: kubectl apply"}, 2, "cmd must be a list"),
+        ({"image.yaml": "exclude: a/b"}, 2, "exclude must be a list"),
         ({"Kubefile": "FROM scratch"}, 2, "move its LABEL, ENV and CMD"),
         ({"image.yaml": "cmd: []\nimages: [docker.io/a/b:1, quay.io/a/b:1]"}, 3, "the cluster's registry knows both as a/b:1"),
     ],
@@ -191,6 +193,7 @@ def test_a_link_out_of_the_directory_is_refused(image, tmp_path: Path) -> None:
         (("bundle", KUBERNETES, "--file", "site"), "end in .tar"),
         (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.35.0"), "is no version after v1.35.0"),
         (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.31.0"), "names no release of v1.32, v1.33"),
+        (("bundle", KUBERNETES, "--file", "s.tar", "--with", "treafik"), "did you mean traefik?"),
         (("push", KUBERNETES, "kubernetes:v1"), "REGISTRY/REPOSITORY:TAG"),
         (("inspect", "missing.tar"), "there is no such file"),
         (("check", "registry.example/app:v1"), "not a built-in image"),
@@ -258,6 +261,24 @@ def test_check_names_every_source_that_fails(image, upstream: Upstream) -> None:
     del upstream.files["get.helm.sh/helm-v3.22.1-linux-arm64.tar.gz"], upstream.tagged["registry.k8s.io/pause"]
     failed = [line.split(maxsplit=1)[1] for line in image("check", code=3).splitlines() if line.startswith("FAILED")]
     assert failed == ["get.helm.sh/helm-v3.22.1-linux-arm64.tar.gz", *(f"registry.k8s.io/pause:3.10.1 ({arch})" for arch in ARCHITECTURES)]
+
+
+def test_check_covers_the_add_ons(image, upstream: Upstream) -> None:
+    containers = {f"{ref} ({arch})" for refs in ADD_ON_CONTAINERS.values() for ref in refs for arch in ARCHITECTURES}
+    assert {entry["source"] for entry in image("check")["sources"]} >= {*containers, *DOCUMENTS}
+    upstream.files[METALLB_MANIFEST] = b"<html>Sign in</html>"
+    failed = [line.split(maxsplit=1)[1] for line in image("check", "metallb:v0.16.2", code=3).splitlines() if line.startswith("FAILED")]
+    assert failed == [METALLB_MANIFEST]
+
+
+def test_a_bundle_with_add_ons_serves_them_without_any_source(image, upstream: Upstream) -> None:
+    bundled = digests(image("bundle", KUBERNETES, "--with=standard,metallb", "--with=traefik", "--file=site.tar"))
+    assert sorted(name for name, _ in bundled) == sorted([KUBERNETES, FLANNEL, *ADD_ON_CONTAINERS])
+    upstream.requests.clear()
+    for ref in ADD_ON_CONTAINERS:
+        [shown] = image("inspect", ref, "--mirror=site.tar", state="site")["images"]
+        assert shown["digest"] == bundled[ref, "amd64"]
+    assert not upstream.requests
 
 
 @pytest.mark.thorough

@@ -9,8 +9,10 @@ import yaml
 from sealcluster.api import Reason, SealClusterSpec
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Ended, Outcome, PhaseDurations
+from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.facts import Backup, ClusterFacts, EtcdDatabase, EtcdFacts, NodeFacts, Snapshot
 from sealcluster.core.host_view import HostView
+from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.state import StateRecord
@@ -33,7 +35,8 @@ def report(**more: Any) -> Report:
     hosts[second] = HostView(second, spec=spec.hosts[1], error=Problem(Reason.HOST_UNREACHABLE, "no answer", host=second))
     cluster = ClusterFacts(nodes={first: NodeFacts(first, "u", ready=True)})
     backups = BackupView("s3://backups/demo/c1", (Backup("5-7-v1.age", 5.0, 7, "v1", 1, 7e9), Backup("4-6-v1.age", 4.0, 6, "v1", 1, 6e9)))
-    view = ClusterView("demo", "ns", 1, spec, StateRecord("c1"), hosts, cluster=cluster, backups=backups)
+    images = {"amd64": (ImageInfo("web:v1", "web", "sha256:0", "amd64", "application", labels={ADD_ON: "true"}),)}
+    view = ClusterView("demo", "ns", 1, spec, StateRecord("c1"), hosts, cluster=cluster, backups=backups, images=images)
     plans = {"join-workers": PhasePlan(actions=(action("join-workers", "join", second), action("join-workers", "label", second)))}
     problems = (
         Problem(Reason.HOST_UNREACHABLE, "no answer"),
@@ -49,6 +52,7 @@ def test_a_report_becomes_gauges() -> None:
     for line in (
         "sealcluster_objects 1.0",
         f"sealcluster_ready{{{labels}}} 0.0",
+        f'sealcluster_add_on{{add_on="web",{labels},state="Pending"}} 1.0',
         f"sealcluster_etcd_size_bytes{{{labels}}} 3.0",
         f"sealcluster_etcd_used_bytes{{{labels}}} 2.0",
         f"sealcluster_etcd_quota_bytes{{{labels}}} 4.0",

@@ -9,6 +9,8 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from labkit.docs import PAGES, place
 from labkit.manifests import ROOT
+from sealcluster.api import AddOnState
+from sealcluster.api.built_in import ADD_ONS, add_on_sources, default_values
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Ended, Outcome, PhaseDurations
 from sealcluster.phases import PHASES
@@ -54,7 +56,7 @@ def test_the_table_of_metrics_is_the_code() -> None:
 
 def test_the_values_of_labels_are_listed() -> None:
     rows = {row[0]: row[1] for row in map(cells, METRICS.splitlines()) if len(row) == 2}
-    assert set(re.findall(r"`(\w+)`:", rows["`state`"])) == served()[1]["state"]
+    assert set(re.findall(r"`(\w+)`:", rows["`state`"])) == served()[1]["state"] - set(AddOnState)
     assert set(re.findall(r"`(\w+)`:", rows["`outcome`"])) == served()[1]["outcome"]
     assert set(served()[1]) == set(re.findall(r"`(\w+)`", " ".join(rows))) & {
         "namespace",
@@ -64,7 +66,17 @@ def test_the_values_of_labels_are_listed() -> None:
         "phase",
         "outcome",
         "alarm",
+        "add_on",
     }
+
+
+def test_the_page_of_add_ons_has_every_state_release_and_value() -> None:
+    rows = [cells(line) for line in (DOCS / "add-ons.md").read_text().splitlines() if line.startswith("| `")]
+    assert {f"`{state}`" for state in AddOnState} <= {row[0] for row in rows}
+    for name in ADD_ONS:
+        own = " ".join(" ".join(row) for row in rows if row[0] == f"`{name}`")
+        assert set(re.findall(r"\bv(\d+\.\d+\.\d+)", own)) == set(add_on_sources(name)["releases"])
+        assert {row[1].strip("`") for row in rows if row[0] == f"`{name}`" and re.fullmatch(r"`\w+`", row[1])} == set(default_values(name))
 
 
 def test_expressions_name_metrics_that_exist() -> None:

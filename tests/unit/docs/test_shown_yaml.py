@@ -18,7 +18,9 @@ OTHERS = {
     "batch/v1": {"Job", "CronJob"},
     "kustomize.toolkit.fluxcd.io/v1": {"Kustomization"},
     "source.toolkit.fluxcd.io/v1": {"GitRepository"},
-    "v1": {"Secret", "ConfigMap", "Namespace", "ServiceAccount"},
+    "v1": {"Secret", "ConfigMap", "Namespace", "ServiceAccount", "PersistentVolumeClaim"},
+    "networking.k8s.io/v1": {"NetworkPolicy"},
+    "gateway.networking.k8s.io/v1": {"HTTPRoute"},
     "rbac.authorization.k8s.io/v1": {"Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"},
     "monitoring.coreos.com/v1": {"ServiceMonitor", "PodMonitor", "PrometheusRule"},
 }

@@ -9,6 +9,7 @@ from sealcluster.core.ports import PullAuth
 from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
+from unit.images.fake_helm import FakeHelm
 from unit.images.registry_server import Registry
 from unit.images.upstream import Upstream
 
@@ -44,6 +45,11 @@ async def upstream() -> AsyncIterator[Upstream]:
 @pytest.fixture
 def mirrored(tmp_path: Path, upstream: Upstream) -> ImageSettings:
     return ImageSettings(tmp_path / "store", mirror=Mirror.parse([upstream.url]), first_wait=0.001, max_wait=0.01)
+
+
+@pytest.fixture
+def helm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHelm:
+    return FakeHelm(tmp_path / "bin", monkeypatch)
 
 
 @pytest.fixture(scope="session")

@@ -14,9 +14,10 @@ from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.conftest import ANONYMOUS
 from unit.images.test_built_in import opened
+from unit.images.upstream import ADD_ON_CONTAINERS, Upstream
 
 RELEASED = Path(__file__).parents[2] / "golden/recipes.json"
-SAMPLES = {"kubernetes": "kubernetes:v1.34.3", "flannel": "flannel:v0.28.11"}
+SAMPLES = {ref.partition(":")[0]: ref for ref in ("kubernetes:v1.34.3", "flannel:v0.28.11", *ADD_ON_CONTAINERS)}
 """A version of each built-in image that the fixture `upstream` has."""
 JOINT = {f"{name}/r{revision}" for name in ("kubernetes", "flannel") for revision in (1, 2)}
 """Released together: the entries `r1` and `r2` have one fingerprint, and the digests of both images."""
@@ -29,8 +30,9 @@ async def identity(service: ImageService, revision: int, *names: str) -> str:
     return " ".join([fingerprint, *digests])
 
 
-async def test_released_recipes_are_unchanged(mirrored: ImageSettings) -> None:
+async def test_released_recipes_are_unchanged(upstream: Upstream, mirrored: ImageSettings, monkeypatch) -> None:
     """UPDATE_GOLDEN=1 adds the recipes that are new in a release. It never replaces an entry."""
+    upstream.add_add_ons(monkeypatch)
     released = json.loads(RELEASED.read_text())
     every = {f"{name}/r{revision}": (revision, name) for name in NAMES for revision in recipe.revisions(name)}
     async with opened(mirrored) as service:

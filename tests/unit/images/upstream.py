@@ -6,9 +6,13 @@ import json
 import struct
 import zlib
 from collections.abc import Mapping
+from dataclasses import replace
 
+import pytest
+import yaml
 from aiohttp import web
 
+from sealcluster.images.builtin.recipe import Document, Recipe
 from unit.images.builders import INDEX, MANIFEST, Image, files, index, sha
 from unit.images.registry_server import Registry
 
@@ -30,6 +34,44 @@ var (
 	}
 )
 """
+ADD_ON_CONTAINERS = {
+    "kube-network-policies:v1.1.1": ["registry.k8s.io/networking/kube-network-policies:v1.1.1"],
+    "local-path:v0.0.37": ["docker.io/library/busybox:1.37.0", "docker.io/rancher/local-path-provisioner:v0.0.37"],
+    "metallb:v0.16.2": ["quay.io/metallb/controller:v0.16.2", "quay.io/metallb/speaker:v0.16.2"],
+    "metrics-server:v0.8.1": ["registry.k8s.io/metrics-server/metrics-server:v0.8.1"],
+    "traefik:v3.7.13": ["docker.io/library/traefik:v3.7.13"],
+}
+METALLB_MANIFEST = "raw.githubusercontent.com/metallb/metallb/v0.16.2/config/manifests/metallb-native.yaml"
+_METALLB_WORKLOAD = """apiVersion: apps/v1
+kind: {kind}
+metadata: {{name: {name}, namespace: metallb-system}}
+spec:
+  selector: {{matchLabels: {{component: {name}}}}}
+  template:
+    metadata: {{labels: {{component: {name}}}}}
+    spec:
+      containers:
+      - {{name: {name}, image: "quay.io/metallb/{name}:v0.16.2", readinessProbe: {{httpGet: {{port: 9120}}, periodSeconds: 10}}}}
+"""
+_DEFINITION = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {{name: {1}.{0}}}\nspec: {{group: {0}}}\n"
+_GATEWAY_KINDS = (
+    "backendtlspolicies gatewayclasses gateways grpcroutes httproutes listenersets referencegrants tcproutes tlsroutes udproutes"
+)
+_GATEWAY_API = "raw.githubusercontent.com/kubernetes-sigs/gateway-api/v1.6.1/config/crd/standard/gateway.networking.k8s.io"
+_TRAEFIK = "raw.githubusercontent.com/traefik/traefik/v3.7.13/docs/content/reference/dynamic-configuration"
+DOCUMENTS = {
+    METALLB_MANIFEST: "---\n".join(
+        [
+            _DEFINITION.format("metallb.io", "ipaddresspools"),
+            _METALLB_WORKLOAD.format(kind="Deployment", name="controller"),
+            _METALLB_WORKLOAD.format(kind="DaemonSet", name="speaker"),
+        ]
+    ),
+    **{f"{_GATEWAY_API}_{kind}.yaml": _DEFINITION.format("gateway.networking.k8s.io", kind) for kind in _GATEWAY_KINDS.split()},
+    f"{_TRAEFIK}/kubernetes-crd-definition-v1.yml": _DEFINITION.format("traefik.io", "middlewares"),
+}
+"""Stand-ins for the manifests that recipes take from upstream. The digests of released recipes depend on them."""
+CHART_LAYER = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
 
 
 def stored_gzip(data: bytes) -> bytes:
@@ -102,6 +144,31 @@ class Upstream(Registry):
     def add_flannel(self, version: str = "v0.28.11") -> None:
         self.add_container(f"ghcr.io/flannel-io/flannel:{version}")
         self.add_container("ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1")
+
+    def add_add_ons(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Publishes what the built-in add-ons need, and makes the recipes pin the stand-ins in place of upstream's manifests."""
+        for references in ADD_ON_CONTAINERS.values():
+            for ref in references:
+                self.add_container(ref)
+        self.files |= {address: text.encode() for address, text in DOCUMENTS.items()}
+        pinned = Recipe.documents
+
+        def stand_ins(recipe: Recipe) -> tuple[Document, ...]:
+            return tuple(replace(document, sha256=sha(DOCUMENTS[document.url].encode())) for document in pinned(recipe))
+
+        monkeypatch.setattr(Recipe, "documents", stand_ins)
+
+    def add_chart(self, repository: str, name: str, version: str, packed: bytes, **entry: object) -> None:
+        """Publishes a chart as the only one in the index.yaml of a repository (`HOST/PATH`)."""
+        file = f"{name}-{version}.tgz"
+        self.files[f"{repository}/{file}"] = packed
+        entries = {name: [{"version": version, "urls": [file], "digest": sha(packed), **entry}]}
+        self.files[f"{repository}/index.yaml"] = yaml.safe_dump({"apiVersion": "v1", "entries": entries}).encode()
+
+    def add_oci_chart(self, repository: str, tag: str, packed: bytes) -> None:
+        self.blobs[sha(packed)] = packed
+        layer = {"mediaType": CHART_LAYER, "digest": f"sha256:{sha(packed)}", "size": len(packed)}
+        self.tagged.setdefault(repository, {})[tag] = MANIFEST, json.dumps({"schemaVersion": 2, "layers": [layer]}).encode()
 
     def program(self, name: str, version: str, arch: str) -> bytes:
         return f"\x7fELF\0 {name} {version} {arch}".encode()

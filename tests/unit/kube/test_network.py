@@ -2,7 +2,8 @@
 
 import pytest
 
-from sealcluster.kube.network import last_error, pod_error
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.network import last_error, network_objects, pod_error
 
 CRASHED = {"terminated": {"exitCode": 1, "reason": "Error"}}
 
@@ -36,3 +37,25 @@ def test_the_last_error_of_a_log_goes_before_its_last_line():
 def test_credentials_in_a_log_do_not_reach_the_status():
     assert last_error("panic: 401 for Authorization: Bearer eyJhbGciOi.canary") == "panic: 401 for Authorization: ***"
     assert last_error("Y2FuYXJ5\n-----END RSA PRIVATE KEY-----\n") == "***"
+
+
+def daemon_set(image):
+    pod = {"spec": {"containers": [{"name": "agent", "image": image}]}}
+    return {"metadata": {"namespace": "agents", "name": "agent"}, "spec": {"template": pod}}
+
+
+@pytest.mark.parametrize(
+    ("image", "has_policy", "ignored"),
+    [
+        ("ghcr.io/flannel-io/flannel:v0.28.11", True, "shop/deny-all"),
+        ("ghcr.io/flannel-io/flannel:v0.28.11", False, ""),
+        ("registry.k8s.io/networking/kube-network-policies:v1.1.1", True, ""),
+        ("quay.io/calico/node:v3.30.1", True, ""),
+    ],
+)
+async def test_a_policy_is_ignored_unless_an_agent_enforces_it(api, image, has_policy, ignored):
+    policies = [{"metadata": {"namespace": "shop", "name": "deny-all"}}] if has_policy else []
+    api.will((200, {"items": [daemon_set(image)]}), 404, (200, {"items": []}), (200, {"items": policies}))
+    found = await network_objects(KubeClient(api.transport))
+    assert (found.ignored_policy, found.dns_has_policies) == (ignored, False)
+    assert (api.asked[3].path, api.asked[3].query) == ("/apis/networking.k8s.io/v1/networkpolicies", {"limit": "1"})
