@@ -35,6 +35,8 @@ nav:
   - GitOps: gitops.md
   - Upgrading SealCluster: upgrading.md
 - Operate:
+  - Add-ons: add-ons.md
+  - Registries for workloads: registries.md
   - Hosts: hosts.md
   - SSH: ssh.md
   - Addresses: addresses.md
