@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import yaml
@@ -38,7 +38,7 @@ def _definition(name: str, kind: str) -> Object:
     return manifest("apiextensions.k8s.io/v1", DEFINITION, "", f"{kind.lower()}s.{name}.example", spec=spec)
 
 
-def _common(name: str, version: str) -> list[Object]:
+def _common(name: str, version: str) -> Sequence[Object]:
     """Only the first version has a Service, a claim and the definition of coupons."""
     objects = [
         manifest("apps/v1", "Deployment", name, name, spec={"template": {"version": version, "greeting": _GREETING}}),

@@ -12,6 +12,7 @@ from sealcluster.core.facts import ClusterFacts
 from sealcluster.core.objects import WORKLOADS, reason_not_ready, tracking_tool
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.ports import Workload
+from sealcluster.core.state import RestoreRecord
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 
@@ -40,6 +41,7 @@ class AddOnMonitor:
     def __init__(self, known: Knowledge) -> None:
         self._known = known
         self._looks: dict[str, _Look] = {}
+        self._restore: RestoreRecord | None = None
 
     def forget(self) -> None:
         """Look at all objects with the next observation."""
@@ -47,6 +49,8 @@ class AddOnMonitor:
 
     async def observe(self, cluster: ClusterFacts) -> Mapping[str, AddOnFacts]:
         """Observe the add-ons for which that is due, and return what is known of all."""
+        if self._restore != self._known.state.restore:  # a restore of etcd replaces all objects
+            self._restore, self._looks = self._known.state.restore, {}
         names = self._names()
         self._looks = {name: look for name, look in self._looks.items() if name in names}
         for name in names:

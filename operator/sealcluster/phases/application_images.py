@@ -134,10 +134,10 @@ class ApplicationImages(Phase):
         waiting_for = (REACHABLE_API_SERVER if view.leader is None else "") or self._out_of_sight(view, image)
         if verdict.need is Need.REMOVE:
             return Action(self.name, REMOVE, why=verdict.text, waiting_for=waiting_for or _running_helm(view, image), subject=image.name)
-        if verdict.need is Need.APPLY:
+        wanted, record = wanted_add_on(view, image.name), view.state.guests.get(image.name)
+        if record is None or record.digest != wanted.digest:  # neither a repair nor a change that has begun waits for anything else
             check_version(view, image)
             waiting_for = previous or waiting_for or self._waiting_for(view, image) or _starting_before(view, image)
-        wanted = wanted_add_on(view, image.name)
         runner = _add_on_runner(view, image) if wanted.charts or wanted.kustomized else None
         on = runner.name if runner is not None else ""
         if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):

@@ -124,4 +124,4 @@ class _Release:
 
 
 def _manifest(record: Object) -> str:
-    return json.loads(gzip.decompress(base64.b64decode(base64.b64decode(record["data"]["release"]))))["manifest"]
+    return str(json.loads(gzip.decompress(base64.b64decode(base64.b64decode(record["data"]["release"]))))["manifest"])

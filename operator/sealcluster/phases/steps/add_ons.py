@@ -263,7 +263,11 @@ class AddOnChange:
 
         async def first_obstacle() -> str:
             existing = await self._existing([ObjectId.of(each) for each in manifests])
-            return next((f"{key} {text}" for key, found in existing.items() if (text := obstacle(found))), "")
+            for key, found in existing.items():
+                if text := obstacle(found):
+                    error = await self._api.pod_error(found) if key.kind == "Deployment" else ""
+                    return f"{key} {text}: {error}" if error else f"{key} {text}"
+            return ""
 
         await self._wait(first_obstacle)
 
