@@ -24,8 +24,10 @@ def registry_files(name: str, origin: Server, before: list[Server]) -> dict[str,
     """Return the files of one registry by path. Hosts ask the servers in `before` in their order, and then the registry itself."""
     folder = f"{FOLDER}/{name}"
     files, lines = {}, ["# SealCluster writes this file from spec.registries.", f'server = "{origin.url}"']
-    for number, server in enumerate([origin, *before]):
-        table = "" if server is origin else f'host."{_api_url(server.url)}"'
+    tables = {"": origin}
+    for server in before:
+        tables.setdefault(f'host."{_api_url(server.url)}"', server)  # a table that is there twice would make the whole file unreadable
+    for number, (table, server) in enumerate(tables.items()):
         if table:
             lines += ["", f"[{table}]", 'capabilities = ["pull", "resolve"]', 'dial_timeout = "6s"']
         if table and urlsplit(_api_url(server.url)).path:

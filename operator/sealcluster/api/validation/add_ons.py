@@ -66,7 +66,17 @@ def _value_error(name: str, key: str, value: object, path: str) -> FieldError | 
         return FieldError(path, "must not be negative")
     if key == "path" and isinstance(value, str) and (not value.startswith("/") or not value.strip("/")):
         return FieldError(path, "must be a directory below /, such as /srv/volumes")
+    if key == "address" and isinstance(value, str) and value and not all(map(_is_address, value.split(","))):
+        return FieldError(path, "must be an address from the range of metallb, such as 10.0.0.240")
     return None
+
+
+def _is_address(text: str) -> bool:
+    try:
+        ipaddress.ip_address(text.strip())
+    except ValueError:
+        return False
+    return True
 
 
 def _range_errors(spec: SealClusterSpec, ranges: list[str], path: str) -> Iterator[FieldError]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -22,6 +23,8 @@ STANDARD = "standard"
 _POLICIES = "kube-network-policies"
 _FIRST_WITHOUT_IPVS = (1, 35)
 """From this version on, kube-proxy uses IPVS only if the spec asks for it."""
+_TYPED = re.compile(r"""(?is)true|false|null|0|-?[1-9][0-9]*|[\[{"'].*""")
+"""Values of `--set` that are read as YAML. All others stay as typed, such as the tag 1.10, as they do for Helm."""
 
 Document = dict[str, Any]
 
@@ -31,7 +34,7 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
     present = {add_on_name(ref) for ref in refs}
     has_flannel = image_repository(DEFAULT_NETWORK) in map(image_repository, refs)
     found: dict[str, str] = {}
-    for word in (word.strip().lower() for text in texts for word in text.split(",")):
+    for word in (word.strip().lower() for text in texts for word in text.split(",") if word.strip()):
         names = [name for name in ADD_ONS if add_on_sources(name).get(STANDARD)] if word == STANDARD else [_known(word)]
         if word == STANDARD and not has_flannel:
             print_message(
@@ -86,10 +89,10 @@ def set_values(spec: Document, assignments: Sequence[str]) -> None:
 
 def _value(text: str, default: object, path: str) -> object:
     """Returns the value that a text means. The default of a built-in add-on tells whether it is a text or a list."""
-    if isinstance(default, str) or not text:
-        return text
     if isinstance(default, list) and not text.startswith("["):
-        return [item.strip() for item in text.split(",")]
+        return [item.strip() for item in text.split(",") if item.strip()]
+    if isinstance(default, str) or not _TYPED.fullmatch(text):
+        return text
     try:
         return next(iter(user_yaml.load(text)), None)
     except ValueError as error:

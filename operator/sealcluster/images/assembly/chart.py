@@ -118,12 +118,14 @@ async def _from_index(shop: Workshop, place: _Place) -> bytes:
 
 
 def _entries(index: bytes, place: _Place, address: str) -> list[Mapping[str, object]]:
+    remedy = "check that this is the URL of a Helm repository; if it is very large, use its oci:// address"
     try:
         documents = yaml_reader.load_manifests(index.decode(), 2 * _MAX_INDEX)
     except yaml_reader.UNREADABLE as error:
-        remedy = "check that this is the URL of a Helm repository; if it is very large, use its oci:// address"
         raise ImageCorrupt(f"reading {address}: it {yaml_reader.describe(error)}", remedy=remedy) from None
-    entries = field_at(documents[0], "entries", place.name) if documents else None
+    if not documents or not isinstance(field_at(documents[0], "entries"), dict):
+        raise ImageCorrupt(f"reading {address}: it is no list of charts", remedy=remedy)
+    entries = documents[0]["entries"].get(place.name)
     return [each for each in entries if isinstance(each, dict)] if isinstance(entries, list) else []
 
 

@@ -65,7 +65,7 @@ class Findings:
             try:
                 ref = container_reference(text)
             except InvalidReference as error:
-                remedy = "correct it, give its variables defaults, or exclude it"
+                remedy = "give its variables defaults in image.yaml" if file.endswith(".tmpl") else "correct it, or exclude it"
                 raise InvalidReference(f"scanning {file}: {error.message}", remedy=remedy) from error
             if ref.registry == own_registry:
                 inside[ref] = file
