@@ -140,7 +140,7 @@ def test_every_script_says_what_it_does_and_takes():
 
 def test_every_operation_has_a_script_and_a_model():
     assert sorted(declaration.script for declaration in ops.DECLARATIONS.values()) == OPERATIONS
-    exported = {kind for kind in vars(ops).values() if isinstance(kind, type) and ops.Op in kind.__bases__}
+    exported = {kind for kind in vars(ops).values() if isinstance(kind, type) and ops.Op in kind.__mro__[1:]}
     assert exported == set(ops.DECLARATIONS) == set(MODELS)
 
 
