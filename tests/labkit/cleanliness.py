@@ -148,6 +148,8 @@ INTENDED = (
     Intended("nft table ip* [fmn]*: new", "the same empty tables filter, mangle and nat, as nft shows them"),
 )
 """Expected differences of any clean machine."""
+LOADED_MODULES = Intended("settings net.*: nothing became *", "a kernel module brings its settings, and stays loaded until the next boot")
+"""Expected on a machine with a kernel of its own."""
 
 
 def picture(machine: Any) -> Picture:

@@ -51,7 +51,10 @@ class LineFormatter(logging.Formatter):
         """Returns the text without anything that looks like a secret."""
         when = datetime.fromtimestamp(record.created, UTC).isoformat(sep=" ", timespec="milliseconds").replace("+00:00", "Z")
         fields = " ".join(f"{n}={record.__dict__[n]}" for n in _FIELDS if record.__dict__.get(n) not in {None, ""})
-        text = f"{when} {record.levelname} {fields + ' ' if fields else ''}{record.getMessage()}"
+        # The library for retries has the same message every time, and the cause in an attribute.
+        retried = record.__dict__.get("stamina.caused_by")
+        message = f"trying again after {retried}" if retried else record.getMessage()
+        text = f"{when} {record.levelname} {fields + ' ' if fields else ''}{message}"
         return redact(text + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
 
 

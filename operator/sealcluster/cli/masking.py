@@ -16,7 +16,9 @@ from urllib.parse import unquote
 
 from sealcluster.ssh.redact import MASK, Redactor
 
-_FREE_TEXT = frozenset({"env", "data", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader"})
+_FREE_TEXT = frozenset(
+    {"env", "data", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader", "values"}
+)
 _DERIVED = frozenset({"clean", "clean_env", "clusterfile"})
 """Fields of the records that repeat free text in another spelling, among ordinary values."""
 _NO_SECRETS = ("username", "known_hosts", "ssh-agent", "ssh-identity")

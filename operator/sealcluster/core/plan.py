@@ -40,6 +40,8 @@ class ActionType:
     """Text for people. `{subject}` stands for the action's subject."""
     stops: Stops
     """It has no default, so that no new action passes the gate by oversight."""
+    changes_members: bool = False
+    """True if it adds or readdresses a member of etcd. Two phases may plan such actions in one pass, and only one of them starts."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,6 +30,8 @@ _FLAG_FIELDS = {"extraargs", "kubeletextraargs"}
 
 `no` and `off` are booleans here too, as for kubectl: no component starts with `--profiling=no`.
 """
+_VALUES_FIELD = "values"
+"""The values of an add-on. Their names are the chart's own, so `data` is no field of text there. `1.10` stays as typed."""
 _OCTAL_OR_BASE_60 = re.compile(r"[-+]?0[0-9_]+|.*:.*")
 _INVISIBLE = re.compile("[\u00a0\u2007\u200b-\u200f\u202f\u2060\u3000\ufeff]")
 _RETYPE = "it has a no-break space or another invisible character: type the line again"
@@ -132,7 +134,7 @@ def _check_limits(text: str) -> None:
 
 
 def _value(node: yaml.Node, field: str) -> Any:
-    """`field` is the name of the text or flag field in which the node lies; empty elsewhere."""
+    """`field` is the name of the field of text, flags or values in which the node lies; empty elsewhere."""
     kind = node.tag.removeprefix(_TAG)
     if isinstance(node, yaml.MappingNode) and kind == "map":
         return _mapping(node, field)
@@ -159,7 +161,8 @@ def _mapping(node: yaml.MappingNode, field: str) -> dict[str, Any]:
                 "remove one, or add the '- ' or '---' that is missing between them",
                 key.start_mark,
             )
-        special = (name in _TEXT_FIELDS or name.lower() in _FLAG_FIELDS) and child.tag != f"{_TAG}null"
+        has_own_rules = name in _TEXT_FIELDS or name.lower() in _FLAG_FIELDS or name == _VALUES_FIELD
+        special = has_own_rules and child.tag != f"{_TAG}null"
         own[name] = _value(child, field or (name if special else ""))
     return merged | own
 

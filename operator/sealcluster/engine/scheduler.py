@@ -79,6 +79,8 @@ class Scheduler:
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):
                 self.blocked.add(action.host)
                 continue
+            if action.type.changes_members and any(other.type.changes_members for other in self.running.values()):
+                continue
             if self._results.ineffective(action):
                 continue
             self.running[action.queue] = action

@@ -25,7 +25,7 @@ from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS,
 from sealcluster.rules.preflight import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
-JOIN = ActionType("join", "join the control plane", Stops.NOTHING)
+JOIN = ActionType("join", "join the control plane", Stops.NOTHING, changes_members=True)
 DROP = ActionType("drop", "remove the stale etcd member of {subject}", Stops.MEMBER)
 WHY = "it is not part of the control plane"
 

@@ -35,7 +35,7 @@ from sealcluster.rules.node_addresses import address_problems, at_rest, cannot_s
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
 REDIRECT = ActionType("redirect", "lead etcd to the new addresses of its members", Stops.NOTHING)
 UNDO_REDIRECT = ActionType("undo-redirect", "remove etcd's redirects", Stops.NOTHING)
-UPDATE_MEMBER = ActionType("update-member", "tell etcd the new address of {subject}", Stops.NOTHING)
+UPDATE_MEMBER = ActionType("update-member", "tell etcd the new address of {subject}", Stops.NOTHING, changes_members=True)
 FINISH = ActionType("finish", "restart the pods in the host's network", Stops.PODS)
 
 REDIRECT_JOB = "redirect-peers"

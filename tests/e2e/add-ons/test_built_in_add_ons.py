@@ -5,7 +5,7 @@ import urllib.request
 
 import pytest
 
-from labkit.add_ons import ALL, apply, states
+from labkit.add_ons import ALL, apply, pretend_queue, states
 from labkit.built_in import HELLO, mirror_of
 from labkit.cleanliness import Intended, assert_clean, picture
 from labkit.cluster import Cluster
@@ -106,6 +106,7 @@ def unused_address(here):
 def test_they_work_from_a_bundle_and_outlast_a_lost_host_and_an_upgrade(site, tmp_path):
     here, archive = site(3, images=["hello:v1"]), tmp_path / "site.tar"
     machines, address = here.lab.machines, unused_address(here)
+    pretend_queue(machines.values())
     before = {name: picture(machine) for name, machine in machines.items()}
     add_ons = ["--with", "standard,metallb,traefik"]
     with mirror_of(KUBERNETES, PREVIOUS, add_ons=ALL) as mirror:
@@ -148,6 +149,7 @@ def test_they_work_from_a_bundle_and_outlast_a_lost_host_and_an_upgrade(site, tm
 def test_the_operator_installs_changes_repairs_and_removes_them(managed):
     with mirror_of(KUBERNETES, add_ons=ALL) as mirror:
         here = managed(2, images=["hello:v1"], SEALCLUSTER_MIRROR=mirror.url)
+        pretend_queue(here.site.lab.machines.values())
         address = unused_address(here.site)
         other_address = address.replace(".240", ".241")
         document = here.site.document(["m1"], ["m2"], images=["hello:v1"])

@@ -32,7 +32,9 @@ def test_operations_that_have_got_in_each_others_way_end_well(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [40015, 40022], ids=["a changed value and deleted workloads", "a removal and old records"])
+@pytest.mark.parametrize(
+    "seed", [40015, 40022, 40024], ids=["a changed value and deleted workloads", "a removal and old records", "a join beside a move"]
+)
 def test_add_ons_follow_the_spec_between_other_operations(seed):
     assert day_two.run(seed)[0].problems == []
 

@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 import pytest
+import stamina
 
 from sealcluster.cli import log_files
 
@@ -31,6 +32,16 @@ def test_logs_go_to_the_file_without_secrets(tmp_path, fresh_logging, capsys):
     assert "too much" not in text
     assert log_files.written_file() == file
     assert capsys.readouterr().err == ""
+
+
+def test_a_retry_is_logged_with_its_cause(tmp_path, fresh_logging):
+    log_files.configure(tmp_path / "log", 0)
+    with stamina.set_testing(False):
+        for attempt in stamina.retry_context(on=OSError, attempts=2, wait_initial=0, wait_jitter=0):
+            with attempt:
+                if attempt.num == 1:
+                    raise OSError("no answer")
+    assert "WARNING trying again after OSError('no answer')" in (tmp_path / "log").read_text()
 
 
 def test_a_large_log_file_is_rotated(tmp_path, fresh_logging, monkeypatch):

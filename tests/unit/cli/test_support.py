@@ -94,7 +94,9 @@ def test_no_secret_is_in_the_archive_even_if_a_script_has_printed_it(cli):
 
 
 def test_a_cluster_of_an_operator(cli):
-    cli.environment.run(KubeClient(cli.environment.kube).create(SEALCLUSTERS, manifest(cli), "clusters"))
+    document = manifest(cli)
+    document["spec"]["images"][1]["values"] = {"database": {"login": "c4nary-value"}}
+    cli.environment.run(KubeClient(cli.environment.kube).create(SEALCLUSTERS, document, "clusters"))
     files = archive(cli, "-n", "clusters")
     assert set(files) == {"cluster.yaml", "evidence.json", "preflight.json", "version.json"}
     assert ("c4nary" in "".join(files.values()), "10.0.0.11" in files["cluster.yaml"]) == (False, True)

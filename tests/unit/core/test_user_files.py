@@ -45,6 +45,11 @@ def test_data_that_is_null_is_absent():
     assert user_yaml.load("data: null\ncommand: ~\nextraArgs:") == [{"data": None, "command": None, "extraArgs": None}]
 
 
+def test_the_values_of_a_chart_keep_their_types_under_any_name():
+    (document,) = user_yaml.load("values: {data: {enabled: false, replicas: 3}, command: null, tag: 1.10}")
+    assert document == {"values": {"data": {"enabled": False, "replicas": 3}, "command": None, "tag": "1.10"}}
+
+
 @pytest.mark.parametrize(("typed", "value"), [("no", False), ("Off", False), ("YES", True), ("on", True), ("'no'", "no")])
 def test_yes_and_no_in_flags_are_booleans_as_for_kubectl(typed, value):
     (found,) = user_yaml.load(f"extraArgs: {{profiling: {typed}}}\nkubeletExtraArgs: [{{name: a, value: {typed}}}]")

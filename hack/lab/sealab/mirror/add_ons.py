@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from sealab.containers import Packer
-from sealab.debian import unpacked
+from sealab.debian import libc, unpacked
 from sealab.errors import LabError
 from sealab.gobuild import binaries, binary, origin
 from sealab.gobuild.toolchain import go, go_env
@@ -19,12 +19,13 @@ from sealab.oci import Entry, Image, Settings
 _ENV = {"PATH": "/usr/local/bin:/usr/bin:/bin"}
 
 
-def _program(path: str) -> Callable[[Packer], Image]:
+def _program(path: str, *, with_libc: bool = False) -> Callable[[Packer], Image]:
     """Returns the maker of an image with one program, which is its entry point."""
 
     def make(packer: Packer) -> Image:
         program = Entry(path, source=binary(Path(path).name), mode=0o755)
-        return packer.pack(Settings(env=_ENV, entrypoint=(f"/{path}",)), [program, Entry("tmp", mode=0o1777)])
+        base = [libc()] if with_libc else []
+        return packer.pack(Settings(env=_ENV, entrypoint=(f"/{path}",)), *base, [program, Entry("tmp", mode=0o1777)])
 
     return make
 
@@ -55,7 +56,8 @@ def _metallb(folder: Path) -> None:
 
 
 def _traefik(folder: Path) -> None:
-    publish(folder, "docker.io/library/traefik", "v3.7.13", _program("usr/local/bin/traefik"), ())
+    # The build from conda-forge needs the loader.
+    publish(folder, "docker.io/library/traefik", "v3.7.13", _program("usr/local/bin/traefik", with_libc=True), ())
     _copy_sources(folder, "kubernetes-sigs/gateway-api", "sigs.k8s.io/gateway-api", "v1.6.1", "config/crd/standard/*.yaml")
     definitions = "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"
     _copy_sources(folder, "traefik/traefik", "github.com/traefik/traefik/v3", "v3.7.13", definitions)

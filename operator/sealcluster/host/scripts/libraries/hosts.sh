@@ -66,6 +66,8 @@ write_hosts() (
 		rm -f "$hosts.sealcluster"
 		exit 1
 	fi
+	# A new file gets the SELinux label of /etc, which confined programs may not take for that of network settings.
+	[ ! -e /sys/fs/selinux/enforce ] || chcon --reference="$hosts" "$hosts.sealcluster" || printf '%s loses its SELinux label\n' "$hosts"
 	if ! mv -f "$hosts.sealcluster" "$hosts" 2>/dev/null; then
 		rm -f "$hosts.sealcluster"
 		cat in/hosts >"$hosts" && sync "$hosts"

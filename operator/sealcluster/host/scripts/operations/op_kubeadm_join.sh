@@ -53,6 +53,8 @@ else
 	skip=$(skipping control-plane-prepare/kubeconfig)
 	rotated_kubelet_conf || fail "joining: writing kubelet's certificate failed: the disk may be full"
 fi
+# Debian's SELinux policy lets nothing be mounted on /etc/hosts. The host then joins through a control-plane host, and its entry changes afterwards.
+[ -z "$own_address" ] || unshare --mount mount --bind "$R/etc/hosts" "$R/etc/hosts" || own_address=''
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
 watching_pods ${own_address:+past_own_address} kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 if [ "$role" = control-plane ]; then
