@@ -6,7 +6,6 @@ from pathlib import Path
 
 from sealab.oci import Blobs, Entry, Settings, image, layer, write_registry
 from sealab.registry import Registry
-from sealimage.build import for_architecture
 
 _SCRIPTS = ("check", "init", "init-cri", "init-registry", "clean", "clean-cri", "clean-registry")
 
@@ -23,7 +22,7 @@ def add_tiny(registry: Registry, name: str, arch: str = "amd64", ballast: int = 
         entries = [Entry(f"scripts/{script}.sh", content=b"exit 0\n", mode=0o755) for script in _SCRIPTS]
         entries += [Entry("etc/kind", content=b"tiny\n"), Entry("registry", mode=0o755)]
         entries.append(Entry("opt/ballast", content=random.Random(name).randbytes(ballast)))
-        packed = for_architecture(blobs, image(blobs, [layer(blobs, entries, "none")], settings), arch)
+        packed = image(blobs, [layer(blobs, entries, "none")], settings, arch)
         repository, _, tag = name.partition(":")
         write_registry(blobs, [(repository, tag, packed)], registry.root)
     return registry.ref(name)

@@ -1,1 +1,1 @@
-"""Builds the operator's image reproducibly and without a container engine, from Debian's Python, pinned wheels and SealCluster's wheel."""
+"""Makes a release: the operator's image as SealCluster assembles it, the chart, the wheel, and programs for Linux."""

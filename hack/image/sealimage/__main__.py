@@ -1,10 +1,11 @@
-"""`python -m sealimage build` writes the operator's image to build/. `lock` writes requirements.lock."""
+"""`python -m sealimage build` writes the operator's image to build/. `lock` writes the lock of wheels."""
 
 import argparse
 import sys
 from pathlib import Path
 
 from sealab.errors import LabError
+from sealab.wheels import LOCK
 from sealimage import wheels
 from sealimage.artifacts import Key, Registry
 from sealimage.build import build
@@ -24,7 +25,7 @@ def main() -> int:
     options = parser.parse_args()
     try:
         if options.command == "lock":
-            wheels.LOCK.write_text(wheels.lock())
+            LOCK.write_text(wheels.lock())
         elif options.command == "release":
             registry = Registry.parse(options.registry) if options.registry else None
             pushed = release(options.output, registry, Key(options.key) if options.key else None)

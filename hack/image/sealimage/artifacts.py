@@ -1,4 +1,4 @@
-"""OCI artifacts of a release beside the image: the Helm chart, the files for download, and signatures. Skopeo pushes them all."""
+"""OCI artifacts of a release beside the image and the chart: the files for download, and signatures. Skopeo pushes them all."""
 
 import base64
 import json
@@ -19,8 +19,6 @@ from sealab.errors import LabError
 from sealab.oci import CONFIG, MANIFEST, Blobs, Descriptor, Image, write_layout
 from sealab.requirements import install_missing
 
-HELM_CONFIG = "application/vnd.cncf.helm.config.v1+json"
-HELM_CHART = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
 EMPTY = "application/vnd.oci.empty.v1+json"
 FILE = "application/octet-stream"
 SIGNED = "application/vnd.dev.cosign.simplesigning.v1+json"
@@ -78,11 +76,6 @@ class Key:
     def sign(self, content: bytes) -> str:
         """Returns the signature in base64, always the same for the same content."""
         return base64.b64encode(self._key.sign(content, ec.ECDSA(SHA256(), deterministic_signing=True))).decode()
-
-
-def chart(blobs: Blobs, archive: Path, metadata: Mapping[str, Any]) -> Image:
-    """Makes the artifact that `helm install oci://…` reads."""
-    return _artifact(blobs, _add(blobs, metadata, HELM_CONFIG), [blobs.add(archive.read_bytes(), HELM_CHART).as_dict()])
 
 
 def files(blobs: Blobs, paths: Sequence[Path]) -> Image:

@@ -1,4 +1,4 @@
-"""Bill of materials of an image in the CycloneDX format: every Debian package and Python wheel in it."""
+"""Bills of materials in the CycloneDX format: every Debian package and Python wheel of the image or of a program."""
 
 import re
 from collections.abc import Iterator
@@ -7,19 +7,37 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from sealimage.wheels import SITE
+from sealcluster.api.built_in import OPERATOR
+from sealcluster.images.builtin.recipe import load_recipe
+from sealcluster.images.operator import layers
+from sealcluster.images.operator.build import REPOSITORY
+from sealimage import program
 
 
-def bill(root: Path, name: str, version: str, digest: str) -> dict[str, Any]:
-    """Returns the bill of materials for the files of an image."""
-    image = {"type": "container", "name": name, "version": version, "purl": f"pkg:oci/{name}@{quote(digest)}"}
-    components = sorted([*_debian(root), *_python(root)], key=lambda component: component["purl"])
-    return {"bomFormat": "CycloneDX", "specVersion": "1.6", "version": 1, "metadata": {"component": image}, "components": components}
+def image_bill(root: Path, version: str, digest: str) -> dict[str, Any]:
+    """Returns the bill of materials for the files of the operator's image. Its Python is no Debian package."""
+    image = {"type": "container", "name": REPOSITORY, "version": version, "purl": f"pkg:oci/{REPOSITORY}@{quote(digest)}"}
+    packages = (root / "var/lib/dpkg/status").read_text().strip().split("\n\n")
+    (reference,) = load_recipe(ref=OPERATOR).containers(f"{OPERATOR}:v{version}").values()
+    python = reference.rpartition(":")[2].partition("-")[0]
+    interpreter = _component("python", python, f"pkg:generic/python@{python}", [{"expression": "PSF-2.0"}])
+    return _bill(image, [interpreter, *_debian(root, packages), *_python(root / layers.SITE)])
 
 
-def _debian(root: Path) -> Iterator[dict[str, Any]]:
-    for path in (root / "var/lib/dpkg/status.d").iterdir():
-        fields = HeaderParser().parsestr(path.read_text())
+def program_bill(root: Path, version: str) -> dict[str, Any]:
+    """Returns the bill of materials for the files of a program for Linux."""
+    packages = [path.read_text() for path in (root / "var/lib/dpkg/status.d").iterdir()]
+    return _bill({"type": "application", "name": OPERATOR, "version": version}, [*_debian(root, packages), *_python(root / program.SITE)])
+
+
+def _bill(subject: dict[str, Any], components: list[dict[str, Any]]) -> dict[str, Any]:
+    ordered = sorted(components, key=lambda component: component["purl"])
+    return {"bomFormat": "CycloneDX", "specVersion": "1.6", "version": 1, "metadata": {"component": subject}, "components": ordered}
+
+
+def _debian(root: Path, packages: list[str]) -> Iterator[dict[str, Any]]:
+    for entry in packages:
+        fields = HeaderParser().parsestr(entry)
         name, version = fields["Package"], fields["Version"]
         purl = f"pkg:deb/debian/{quote(name)}@{quote(version, safe=':')}?arch={fields['Architecture']}"
         yield _component(name, version, purl, _debian_licences(root / "usr/share/doc" / name / "copyright"))
@@ -32,8 +50,8 @@ def _debian_licences(file: Path) -> list[dict[str, Any]]:
     return [{"license": {"name": name}} for name in sorted({name.strip() for name in names})]
 
 
-def _python(root: Path) -> Iterator[dict[str, Any]]:
-    for path in (root / SITE).glob("*.dist-info/METADATA"):
+def _python(site: Path) -> Iterator[dict[str, Any]]:
+    for path in site.glob("*.dist-info/METADATA"):
         fields = HeaderParser().parsestr(path.read_text())
         name, version = re.sub(r"[-_.]+", "-", fields["Name"]).lower(), fields["Version"]
         yield _component(name, version, f"pkg:pypi/{name}@{quote(version)}", _python_licences(fields))

@@ -1,8 +1,9 @@
 """Makes everything that people install, reproducibly, in one folder, and pushes it to a registry.
 
-The same commit and the same Debian packages give the same bytes, on any computer and in any folder.
+The same commit, Python image and Debian packages give the same bytes, on any computer and in any folder.
 """
 
+import gzip
 import hashlib
 import json
 import os
@@ -10,56 +11,47 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import Any
 
 import yaml
 
-from sealab.errors import LabError
-from sealab.oci import Blobs, Entry, Image, tree
-from sealimage import artifacts, base, build, materials, wheels
+from sealab.oci import Blobs, Entry, layer
+from sealcluster.api.built_in import own_version
+from sealcluster.images.assembly.archive_writer import write_archive
+from sealcluster.images.operator.build import REPOSITORY
+from sealcluster.images.operator.chart import packed, with_image
+from sealcluster.images.operator.publish import CHARTS, chart_artifact
+from sealcluster.images.store.content import ContentStore
+from sealimage import artifacts, build, materials, program, wheels
 
-CHART = wheels.ROOT / "charts/sealcluster"
-CHARTS = "charts/sealcluster"
-"""Repository of the chart."""
 FILES = "sealcluster-files"
 """Repository of the files for download."""
-
-_LAUNCHER = """\
-#!/bin/sh
-# Runs SealCluster with the Python and the libraries of this folder. It needs nothing else of this machine but Linux.
-here=$(dirname "$(readlink -f "$0")")
-libraries=$here/usr/lib/{machine}-linux-gnu
-for file in "$SSL_CERT_FILE" /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt "$here/etc/ssl/certs/ca-certificates.crt"; do
-    [ -f "$file" ] && break
-done
-export SSL_CERT_FILE="$file"
-exec "$libraries"/ld-linux-* --library-path "$libraries" "$here/usr/bin/python3.11" -I -B "$here/usr/local/bin/$(basename "$0")" "$@"
-"""
 
 
 def release(output: Path, registry: artifacts.Registry | None, key: artifacts.Key | None) -> list[str]:
     """Writes the release into an empty folder and pushes it. Returns the references of what was pushed."""
-    version = build.version()
+    version = own_version()
     shutil.rmtree(output, ignore_errors=True)
     output.mkdir(parents=True)
     with tempfile.TemporaryDirectory(dir=output.parent, prefix=".release-") as scratch:
         work = Path(scratch)
         blobs = Blobs(work / "blobs")
-        wheel = wheels.build(output)
-        image = build.build(work / "image", wheel)
-        image.archive.rename(output / f"{build.NAME}-{version}.tar")
+        wheels.build(output)
+        image = build.build(work / "image")
+        image.archive.rename(output / f"{REPOSITORY}-{version}.tar")
         programs = {}
         for architecture, digest in image.manifests.items():
-            root = work / architecture
+            root, name = work / f"image-{architecture}", f"sealcluster-{version}-linux-{architecture}"
             image.unpack(architecture, root)
-            bill = materials.bill(root, build.NAME, version, digest)
-            (output / f"{build.NAME}-{version}-{architecture}.cdx.json").write_text(json.dumps(bill, indent=1) + "\n")
-            programs[architecture] = output / f"sealcluster-{version}-linux-{architecture}.tar.gz"
-            _pack(blobs, _program(root, architecture, f"sealcluster-{version}"), programs[architecture])
-        chart = output / f"sealcluster-chart-{version}.tgz"
-        metadata = yaml.safe_load((CHART / "Chart.yaml").read_text())
-        _pack(blobs, _chart(registry, image.digest), chart)
+            _write_bill(output / f"{REPOSITORY}-{version}-{architecture}.cdx.json", materials.image_bill(root, version, digest))
+            program.write(work / architecture, architecture, work / "amd64")
+            _write_bill(output / f"{name}.cdx.json", materials.program_bill(work / architecture, version))
+            programs[architecture] = output / f"{name}.tar.gz"
+            _pack(blobs, program.packed_entries(work / architecture, architecture, f"sealcluster-{version}"), programs[architecture])
+        chart = with_image(image.chart, f"{registry.place}/{REPOSITORY}" if registry else "", digest=image.digest)
+        (output / f"sealcluster-chart-{version}.tgz").write_bytes(packed(chart))
         for path in sorted((wheels.ROOT / "crds").glob("*.yaml")):
             shutil.copyfile(path, output / path.name)
         for shell in ("bash", "zsh", "fish"):
@@ -70,20 +62,20 @@ def release(output: Path, registry: artifacts.Registry | None, key: artifacts.Ke
         (output / "SHA256SUMS").write_text(sums)
         if key:
             (output / "SHA256SUMS.sig").write_text(key.sign(sums.encode()))
-        return _push(output, blobs, image, artifacts.chart(blobs, chart, metadata), registry, key) if registry else []
+        return _push(output, blobs, image, chart, registry, key) if registry else []
 
 
 def _push(
-    output: Path, blobs: Blobs, image: build.Built, chart: Image, registry: artifacts.Registry, key: artifacts.Key | None
+    output: Path, blobs: Blobs, image: build.Built, chart: Mapping[str, bytes], registry: artifacts.Registry, key: artifacts.Key | None
 ) -> list[str]:
     """Pushes the image, the chart and the files for download, then their signatures."""
-    version = build.version()
-    registry.push(f"oci:{image.layout}:{version}", build.NAME, version)
+    version = own_version()
+    registry.push(f"oci:{image.layout}:{version}", REPOSITORY, version)
     # The image and the chart are not among the files: they have repositories of their own.
     files = artifacts.files(blobs, [path for path in sorted(output.iterdir()) if path.suffix not in (".tar", ".tgz")])
-    for repository, made in ((CHARTS, chart), (FILES, files)):
-        registry.push_artifact(blobs, made, repository, version)
-    pushed = {build.NAME: image.digest, CHARTS: chart.digest, FILES: files.digest}
+    registry.push_artifact(blobs, files, FILES, version)
+    chart_digest = _push_chart(blobs.root.parent, chart, registry)
+    pushed = {REPOSITORY: image.digest, CHARTS: chart_digest, FILES: files.digest}
     if key:
         for repository, digest in pushed.items():
             tag, signature = artifacts.signature(blobs, key, f"{registry.place}/{repository}", digest)
@@ -91,36 +83,28 @@ def _push(
     return [f"{registry.place}/{repository}:{version}@{digest}" for repository, digest in pushed.items()]
 
 
+def _push_chart(work: Path, chart: Mapping[str, bytes], registry: artifacts.Registry) -> str:
+    """Pushes the chart, and returns its digest."""
+    store, archive = ContentStore(work / "store"), work / "chart.tar"
+    try:
+        artifact = chart_artifact(store, chart)
+        write_archive(archive, {own_version(): {"amd64": artifact}}, store)
+    finally:
+        store.lease.close()
+    registry.push(f"oci-archive:{archive}", CHARTS, own_version())
+    return f"sha256:{artifact.manifest.digest}"
+
+
 def _pack(blobs: Blobs, entries: Iterator[Entry], target: Path) -> None:
-    packed = build.gzipped(blobs, [*entries])
-    blobs.path(packed.blob.digest).rename(target)
+    """Writes a tar.gz without times."""
+    plain = blobs.path(layer(blobs, entries, "none").diff_id)
+    with plain.open("rb") as source, target.open("wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as compressed:
+        shutil.copyfileobj(source, compressed, 1 << 20)
+    plain.unlink()
 
 
-def _program(root: Path, architecture: str, folder: str) -> Iterator[Entry]:
-    """Yields the image's files as a program for machines without Python. Links become files, because kubectl's plugin manager refuses links."""
-    launcher = _LAUNCHER.format(machine=base.ARCHITECTURES[architecture]).encode()
-    for name in ("sealcluster", "kubectl-seal"):
-        yield Entry(f"{folder}/{name}", content=launcher, mode=0o755)
-    yield Entry(f"{folder}/LICENSE", source=wheels.ROOT / "LICENSE")
-    for part in ("usr/bin", "usr/lib", "usr/local", "usr/share", "etc/ssl/certs"):
-        for entry in tree(root / part, f"{folder}/{part}", keep_modes=False):
-            if entry.link is None:
-                yield entry
-            elif part == "usr/lib" and "/" not in entry.link:  # libraries under the names by which programs load them
-                place = root / part / Path(entry.path).relative_to(f"{folder}/{part}").parent
-                yield Entry(entry.path, source=place / entry.link)
-
-
-def _chart(registry: artifacts.Registry | None, digest: str) -> Iterator[Entry]:
-    """Yields the chart's files. Its default image is the released one."""
-    values = (CHART / "values.yaml").read_text()
-    defaults = {"repository": f"{registry.place}/{build.NAME}" if registry else "", "digest": digest}
-    for name, value in defaults.items():
-        if values.count(f'\n  {name}: ""\n') != 1:
-            raise LabError(f"packing the chart: values.yaml has not exactly one empty image.{name}")
-        values = values.replace(f'\n  {name}: ""\n', f'\n  {name}: "{value}"\n')
-    for entry in tree(CHART, CHART.name, keep_modes=False):
-        yield Entry(entry.path, content=values.encode()) if entry.path == f"{CHART.name}/values.yaml" else entry
+def _write_bill(target: Path, bill: dict[str, Any]) -> None:
+    target.write_text(json.dumps(bill, indent=1) + "\n")
 
 
 def _completion(shell: str) -> str:
@@ -137,7 +121,7 @@ def _krew(programs: dict[str, Path], registry: artifacts.Registry | None) -> str
             "selector": {"matchLabels": {"os": "linux", "arch": architecture}},
             "uri": registry.url(FILES, f"sha256:{_sha256(archive)}") if registry else archive.name,
             "sha256": _sha256(archive),
-            "bin": f"sealcluster-{build.version()}/kubectl-seal",
+            "bin": f"sealcluster-{own_version()}/kubectl-seal",
         }
         for architecture, archive in programs.items()
     ]
@@ -146,7 +130,7 @@ def _krew(programs: dict[str, Path], registry: artifacts.Registry | None) -> str
         "kind": "Plugin",
         "metadata": {"name": "seal"},
         "spec": {
-            "version": f"v{build.version()}",
+            "version": f"v{own_version()}",
             "shortDescription": "Create and watch clusters on bare machines",
             "description": "Shows what the SealCluster operator does with your machines, and creates clusters without an operator.\n",
             "platforms": platforms,

@@ -11,6 +11,12 @@ RECIPES = Path(__file__).parents[1] / "images/builtin/recipes"
 """Has a folder `NAME/rN` for each revision of each built-in image."""
 
 
+OPERATOR = "sealcluster"
+"""The built-in image of the operator. It is an add-on whose values are those of its Helm chart."""
+CHART = Path(__file__).parents[1] / "chart"
+"""The operator's Helm chart. In the repository, this is a link to `charts/sealcluster`."""
+
+
 def revisions_in(folder: Path) -> list[int]:
     """Return the revisions in the folder of one image, ascending."""
     return sorted(int(revision.name[1:]) for revision in folder.glob("r[0-9]*"))
@@ -28,19 +34,19 @@ def forms(conjunction: str) -> str:
 
 
 ADD_ONS = tuple(name for name in NAMES if (RECIPES / name / "r1/values.yaml").exists())
-"""The built-in images that take values."""
+"""The built-in images that take values, except the operator."""
 
 
 def add_on_name(ref: str) -> str:
     """Return the name of the built-in add-on that the reference means; empty for any other reference."""
     name, _, tag = ref.partition(":")
-    return name if name in ADD_ONS and "/" not in tag and "@" not in tag else ""
+    return name if name in (*ADD_ONS, OPERATOR) and "/" not in tag and "@" not in tag else ""
 
 
 @functools.cache
 def default_values(name: str) -> Mapping[str, Any]:
     """Return all values that the newest recipe of a built-in add-on takes, with their defaults."""
-    values: Mapping[str, Any] = _newest_file(name, "values.yaml")
+    values: Mapping[str, Any] = _chart_file("values.yaml") if name == OPERATOR else _newest_file(name, "values.yaml")
     return values
 
 
@@ -48,7 +54,22 @@ def default_values(name: str) -> Mapping[str, Any]:
 def add_on_sources(name: str) -> Mapping[str, Any]:
     """Return the releases and inputs of the newest recipe of a built-in add-on."""
     sources: Mapping[str, Any] = _newest_file(name, "sources.yaml")[name]
-    return sources
+    return with_own_release(name, sources)
+
+
+def own_version() -> str:
+    """Return the version of this package, without `v`. It is that of its chart too."""
+    return str(_chart_file("Chart.yaml")["appVersion"])
+
+
+def with_own_release(name: str, sources: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the sources of a recipe. Those of the operator get its only release, which is this package."""
+    return {**sources, "releases": {own_version(): _chart_file("Chart.yaml")["kubeVersion"]}} if name == OPERATOR else sources
+
+
+@functools.cache
+def _chart_file(file: str) -> Any:
+    return yaml.safe_load((CHART / file).read_text("utf-8"))
 
 
 def _newest_file(name: str, file: str) -> Any:

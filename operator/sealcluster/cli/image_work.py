@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -11,7 +12,7 @@ from typing import TypeVar
 import typer
 
 from sealcluster.api import Reason
-from sealcluster.api.built_in import forms
+from sealcluster.api.built_in import OPERATOR, forms, own_version
 from sealcluster.cli import errors, remedies
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import network_settings
@@ -34,6 +35,7 @@ from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.check import check_sources
 from sealcluster.images.builtin.recipe import revision_up_to
 from sealcluster.images.errors import ImageAuthFailed
+from sealcluster.images.operator import publish
 from sealcluster.images.reference import RegistryReference, parse_reference
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
@@ -41,6 +43,9 @@ from sealcluster.kube.secret_data import DOCKER_CONFIG_KEY, registry_auths
 
 T = TypeVar("T")
 _DOCKER_CONFIG = "~/.docker/config.json"
+_REGISTRY = re.compile(r"(?:localhost|[^/@:]*\.[^/@:]*|[^/@:]+(?=:))(?::[0-9]+)?(?:/[^/@:]+)*")
+"""A first part without a dot or a port would be the name of a user of Docker Hub."""
+_OPERATOR_NAMESPACE = "sealcluster-system"
 
 
 @dataclass(frozen=True)
@@ -134,6 +139,33 @@ class ImageWork:
             show([*output.listing(pushed), f"pushed {target}@{digest}"])
         else:
             emit({"digest": digest, "images": [asdict(image) for image in pushed]}, self.format)
+
+    def push_operator(self, text: str) -> None:
+        """Pushes the operator's container image and chart, and shows the command that installs them."""
+        registry, version = text.removeprefix("oci://").rstrip("/"), own_version()
+        if not _REGISTRY.fullmatch(registry):
+            remedy = "write HOST[:PORT][/PATH] without a tag or https://; for a registry without TLS, add --insecure-registry HOST:PORT"
+            raise _invalid(f"pushing to {text.rpartition('@')[2][:200]!a}: it does not name a registry", remedy)
+        place, ref = publish.place_in(registry, publish.CHARTS, version), f"{OPERATOR}:v{version}"
+
+        async def work(service: ImageService, shop: Workshop) -> list[str]:
+            architectures, recipe = self.architectures or ARCHITECTURES, revision_up_to(self.recipe, ref)
+            operator = await publish.operator_parts(service, shop, ref, architectures, recipe, _report)
+            return await publish.push_operator(service, shop, operator, registry)
+
+        image, chart = self._run(registry, work)
+        words = ["helm", "install", OPERATOR, f"oci://{place.registry}/{place.repository}", "--version", version]
+        words += ["--namespace", _OPERATOR_NAMESPACE, "--create-namespace", *self._helm_options(place)]
+        if self.format is Format.TEXT:
+            show([f"pushed {image}", f"pushed {chart}", "", "To install the operator, run:", f"  {shlex.join(words)}"])
+        else:
+            emit({"image": image, "chart": chart, "command": shlex.join(words)}, self.format)
+
+    def _helm_options(self, chart: RegistryReference) -> list[str]:
+        """Returns the options with which Helm reaches the registry as this command did."""
+        if chart.host in self._settings().plain_http:
+            return ["--plain-http"]
+        return ["--ca-file", str(self.registries.registry_ca)] if self.registries.registry_ca else []
 
     def check(self, refs: Sequence[str]) -> None:
         """Checks all sources, and exits with a code that tells the result."""

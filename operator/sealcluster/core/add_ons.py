@@ -13,6 +13,8 @@ ADD_ON = "sealcluster.io/add-on"
 """Label of such an image, with the value `true`. Also the annotation of the objects that it applies, with the name of its entry."""
 SUPPORTED_KUBERNETES = "sealcluster.io/kubernetes"
 """Label with the versions of Kubernetes that an add-on supports, such as `>=1.31.0`."""
+NAMESPACE = "sealcluster.io/namespace"
+"""Label with the namespace of an add-on's Helm releases. Default: the name of each chart."""
 KUSTOMIZATION = "manifests/kustomization.yaml"
 
 _KEPT = frozenset({("apiextensions.k8s.io", DEFINITION), ("", "Namespace"), ("", "PersistentVolume"), ("", "PersistentVolumeClaim")})

@@ -11,7 +11,7 @@ from sealcluster.api import ClusterImage
 from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.core import yaml_reader
-from sealcluster.core.add_ons import KUSTOMIZATION, Chart, charts_in
+from sealcluster.core.add_ons import KUSTOMIZATION, NAMESPACE, Chart, charts_in
 from sealcluster.core.builtin import is_chart
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import TerminalError
@@ -67,7 +67,8 @@ def wanted_add_on(view: ClusterView, name: str) -> AddOn:
     data = {"Values": {**env, **effective_values(view, entry, image)}, "Cluster": _cluster_data(view)}
     files = add_on_files(view, image, env, data)
     paths = [*image.small_files, *image.templates, *image.opaque, *(file.path for file in files)]
-    charts, value_files = _charts(entry, charts_in(paths), values)
+    found = [replace(chart, namespace=image.labels.get(NAMESPACE, chart.namespace)) for chart in charts_in(paths)]
+    charts, value_files = _charts(entry, found, values)
     # People who can read the inventory must not be able to try out passwords against it.
     salt = view.registry_password
     inputs = {VERSION: image.digest, FILES: digest(files_digest(files), *(chart.namespace for chart in charts))}

@@ -14,7 +14,7 @@ from sealab.command import progress
 from sealab.debian import require_tools
 from sealab.errors import LabError
 from sealab.gobuild import origin
-from sealab.mirror import add_ons, files, images
+from sealab.mirror import add_ons, files, images, operator_sources
 from sealab.paths import CACHE, locked
 
 FLANNEL = f"flannel:{images.FLANNEL}"
@@ -37,7 +37,7 @@ class _Part:
 
 
 def prepare(ref: str, *, arm64: bool = False) -> list[Path]:
-    """Returns the folders for `kubernetes:VERSION`, `FLANNEL` or the name of an add-on, and builds missing ones.
+    """Returns the folders for `kubernetes:VERSION`, `FLANNEL`, the name of an add-on or `sealcluster`, and builds missing ones.
 
     With `arm64`, they also have what a worker of that architecture runs.
     """
@@ -75,10 +75,14 @@ def _parts(ref: str, *, arm64: bool) -> list[_Part]:
 
     if ref == FLANNEL:
         return [_Part("flannel", [*containers.inputs(), *others], lambda folder: images.write_flannel(folder, others))]
+    if name == operator_sources.NAME:
+        return [_Part(name, operator_sources.inputs(), operator_sources.write)]
     if name in add_ons.ADD_ONS:
         return [_Part(name, add_ons.inputs(name), add_ons.ADD_ONS[name][1])]
     if name != "kubernetes" or not version:
-        raise LabError(f"preparing the mirror for {ref}: it has only kubernetes:VERSION, {FLANNEL}, {', '.join(add_ons.ADD_ONS)}")
+        raise LabError(
+            f"preparing the mirror for {ref}: it has only kubernetes:VERSION, {FLANNEL}, sealcluster, {', '.join(add_ons.ADD_ONS)}"
+        )
     return [
         _Part("runtime", [*containers.inputs(), *map(origin, ("containerd", "runc", "helm")), *others], runtime),
         _Part(f"kubernetes-{version}", [*containers.inputs(version), *others], kubernetes),

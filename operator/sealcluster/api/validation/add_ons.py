@@ -6,10 +6,11 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from sealcluster.api.built_in import add_on_name, default_values
+from sealcluster.api.built_in import OPERATOR, add_on_name, default_values
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.images import ClusterImage
 from sealcluster.api.spec import SealClusterSpec
+from sealcluster.api.validation.chart_values import chart_value_errors
 from sealcluster.api.validation.images import secret_errors
 
 _TYPES = {bool: "true or false", int: "a whole number", str: "text", list: "a list of texts"}
@@ -45,6 +46,9 @@ def _entry_errors(entry: ClusterImage, path: str) -> Iterator[FieldError]:
 
 def value_errors(spec: SealClusterSpec, name: str, values: Mapping[str, Any], path: str, *, complete: bool = True) -> Iterator[FieldError]:
     """Yield the errors in the values of a built-in add-on. `complete`: no further values follow from elsewhere."""
+    if name == OPERATOR:
+        yield from chart_value_errors(values, path)
+        return
     defaults = default_values(name)
     wrong = [error for key, value in values.items() if (error := _value_error(name, str(key), value, f"{path}.{key}"))]
     yield from wrong

@@ -111,6 +111,21 @@ def push(
     _work(ctx, options, registries, output, common).push(image, target)
 
 
+def push_operator(
+    ctx: typer.Context,
+    registry: Annotated[str, typer.Argument(metavar="REGISTRY", help="HOST[:PORT][/PATH], below which both get a repository.")],
+    options: ImageOptions,
+    registries: RegistryOptions,
+    output: OutputOptions,
+    common: CommonOptions,
+) -> None:
+    """Push the operator's container image, by default for both architectures, and its Helm chart. Print the `helm install` command.
+
+    The image is assembled from this installation of SealCluster, or taken from a bundle in --mirror.
+    """
+    _work(ctx, options, registries, output, common).push_operator(registry)
+
+
 def check(
     ctx: typer.Context,
     options: ImageOptions,
@@ -118,7 +133,8 @@ def check(
     output: OutputOptions,
     common: CommonOptions,
     images: Annotated[
-        list[str] | None, typer.Argument(metavar="IMAGE", help="Built-in names (default: the newest Kubernetes, Flannel and all add-ons).")
+        list[str] | None,
+        typer.Argument(metavar="IMAGE", help="Built-in names (default: the newest Kubernetes, Flannel, add-ons and operator)."),
     ] = None,
 ) -> None:
     """Check that every source of the built-in images answers, by default for both architectures. Downloads no large file."""
@@ -131,6 +147,7 @@ for command, summary in (
     (bundle, "Write one archive for a site without internet."),
     (inspect, "Show what an image contains."),
     (push, "Push an image to a registry."),
+    (push_operator, "Push the operator's image and chart to a registry."),
     (check, "Check the sources of the built-in images."),
 ):
     group.command(cls=Command, short_help=summary)(flatten_options(command))

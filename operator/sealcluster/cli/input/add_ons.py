@@ -6,7 +6,7 @@ import difflib
 from collections.abc import Sequence
 from typing import Any
 
-from sealcluster.api.built_in import ADD_ONS, add_on_name, add_on_sources, default_values
+from sealcluster.api.built_in import ADD_ONS, OPERATOR, add_on_name, add_on_sources, default_values
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_repository
@@ -15,6 +15,7 @@ from sealcluster.core import user_yaml
 from sealcluster.core.builtin import DEFAULT_NETWORK, newest_release
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
+from sealcluster.core.objects import field_at
 from sealcluster.render.manifests import merged
 from sealcluster.rules.add_on_checks import release_for
 
@@ -43,10 +44,10 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
 
 
 def _known(name: str) -> str:
-    if name in ADD_ONS:
+    if name in (*ADD_ONS, OPERATOR):
         return name
-    nearest = difflib.get_close_matches(name, [STANDARD, *ADD_ONS], 1)
-    hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join((STANDARD, *ADD_ONS))}"
+    nearest = difflib.get_close_matches(name, [STANDARD, *ADD_ONS, OPERATOR], 1)
+    hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join((STANDARD, *ADD_ONS, OPERATOR))}"
     raise _invalid(f"reading --with: there is no add-on {name[:60]!a}", hint)
 
 
@@ -78,7 +79,7 @@ def set_values(spec: Document, assignments: Sequence[str]) -> None:
             names = ", ".join(image["name"] for image in spec["images"])
             raise _invalid(f"reading --set: the cluster has no image {name[:60]!a}", f"add it with --with, or name one of {names}")
         built_in = add_on_name(entry["ref"])
-        value = _value(text, default_values(built_in).get(keys[0]) if built_in else None, path)
+        value = _value(text, field_at(default_values(built_in), *keys) if built_in else None, path)
         for key in reversed(keys):
             value = {key: value}
         entry["values"] = merged(entry.get("values", {}), value)

@@ -35,8 +35,8 @@ from sealcluster.images.store.content import ContentStore
 
 EXECUTABLE = 0o755
 PLAIN = 0o644
-_CONFIG_TYPE = "application/vnd.oci.image.config.v1+json"
-_LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
+CONFIG_TYPE = "application/vnd.oci.image.config.v1+json"
+LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
 
 Files = Mapping[str, tuple[bytes | Path, int]]
 """Content and mode, by path."""
@@ -158,8 +158,8 @@ def _describe(store: ContentStore, blueprint: Blueprint, layers: Sequence[Descri
         {
             "schemaVersion": 2,
             "mediaType": MANIFEST_TYPES[0],
-            "config": descriptor(_CONFIG_TYPE, Descriptor(store.put(config), len(config))),
-            "layers": [descriptor(_LAYER_TYPE, layer) for layer in layers],
+            "config": descriptor(CONFIG_TYPE, Descriptor(store.put(config), len(config))),
+            "layers": [descriptor(LAYER_TYPE, layer) for layer in layers],
         }
     )
     digest = hashlib.sha256(manifest).hexdigest()

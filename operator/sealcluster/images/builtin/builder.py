@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 
+from sealcluster.api.built_in import OPERATOR
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import BUILT_FROM, KUBERNETES, RECIPE, Input, Origin, built_from
 from sealcluster.core.images import ImageInfo
@@ -23,6 +24,8 @@ from sealcluster.images.builtin.recipe import Document, Download, Recipe, load_r
 from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageNotFound
 from sealcluster.images.layers.decompress import Span
+from sealcluster.images.operator.build import build_operator
+from sealcluster.images.operator.package import read_package
 from sealcluster.images.store import records
 
 log = logging.getLogger(__name__)
@@ -34,15 +37,21 @@ async def built_in_image(shop: Workshop, ref: str, arch: str, digest: str, origi
     """Return the image from the store, or else build it. `digest` is what a cluster recorded: no other image will do."""
     if not again and (known := await known_image(shop, ref, arch, digest, origin)):
         return known
-    build = _Build(shop, load_recipe(origin.recipe, ref), ref, arch, origin.inputs)
-    info = await build.run()
+    if arch not in ARCHITECTURES:
+        raise ArchMismatch(f"building {ref}: there is no image for {arch[:20]!a}, only for {' and '.join(ARCHITECTURES)}")
+    recipe = load_recipe(origin.recipe, ref)
+    if recipe.name == OPERATOR:
+        info, complete = await build_operator(shop, recipe, ref, arch, origin.inputs), True
+    else:
+        build = _Build(shop, recipe, ref, arch, origin.inputs)
+        info, complete = await build.run(), build.complete
     if digest not in ("", info.digest):
         raise DigestMismatch(
             f"building {ref}: recipe {origin.recipe} and the recorded inputs give {info.digest}, but this cluster uses {digest}",
             remedy="run the SealCluster that built the image, or name an archive of it as mirror; report this as a bug",
         )
     # An image that lacks something is kept only for those who ask for its digest: the source may have it next time.
-    await remember(shop, ref, arch, digest if build.complete else info.digest, origin, info)
+    await remember(shop, ref, arch, digest if complete else info.digest, origin, info)
     return info
 
 
@@ -74,6 +83,8 @@ async def read_document(shop: Workshop, document: Document) -> bytes:
 
 def _key(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> str:
     how = digest or f"{load_recipe(origin.recipe, ref).fingerprint()} {shop.sources.mirror}"
+    if not digest and ref.startswith(f"{OPERATOR}:"):
+        how += f" {read_package().digest}"  # installations with the same version may share a store
     return records.resolution_key(shop.store, f"built-in {ref} {how}", arch, None)
 
 
@@ -81,8 +92,6 @@ class _Build:
     """One build of a built-in image. `pins`: the digests that the inputs must have, by source."""
 
     def __init__(self, shop: Workshop, recipe: Recipe, ref: str, arch: str, pins: Mapping[str, str]) -> None:
-        if arch not in ARCHITECTURES:
-            raise ArchMismatch(f"building {ref}: there is no image for {arch[:20]!a}, only for {' and '.join(ARCHITECTURES)}")
         self._shop, self._recipe, self._ref, self._arch, self._pins = shop, recipe, ref, arch, pins
         self._release = recipe.release(ref)
         self._downloads = recipe.downloads(ref, arch)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 
-from sealcluster.api.built_in import ADD_ONS
+from sealcluster.api.built_in import ADD_ONS, OPERATOR
 from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES, newest_release
 from sealcluster.core.errors import SealError
 from sealcluster.images.assembly.containers import check_configuration, find_first_container
@@ -15,6 +15,7 @@ from sealcluster.images.builtin.builder import read_document
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
 from sealcluster.images.builtin.recipe import Download, load_recipe, revision_up_to
 from sealcluster.images.errors import ImageNotFound
+from sealcluster.images.operator.package import locked_wheels
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,12 +28,12 @@ class Finding:
 
 
 async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
-    """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, Flannel and all add-ons."""
+    """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, Flannel, all add-ons and the operator."""
     findings = []
     names = list(refs)
     if not refs:
         findings.append(await _finding(releases.stable_address(), _add_newest(shop, names)))
-        names += [DEFAULT_NETWORK, *(newest_release(name) for name in ADD_ONS)]
+        names += [DEFAULT_NETWORK, *(newest_release(name) for name in (*ADD_ONS, OPERATOR))]
     for ref in names:
         recipe = load_recipe(revision_up_to(revision, ref), ref)
         containers = list(recipe.containers(ref).values())
@@ -41,6 +42,9 @@ async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], arch
             findings.append(await _finding(constants_address(release), _add_kubeadm_images(shop, release, containers)))
         files = [_finding(download.url, _file(shop, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
         files += [_finding(document.url, read_document(shop, document)) for document in recipe.documents()]
+        if recipe.name == OPERATOR:
+            addresses = dict.fromkeys(wheel.address for arch in architectures for wheel in locked_wheels(arch))
+            files += [_finding(address, _wheel(shop, address)) for address in addresses]
         wanted: list[Sequence[str]] = [[text] for text in containers]
         if optional := recipe.optional_container(ref):
             wanted.append(optional)
@@ -72,6 +76,11 @@ async def _add_kubeadm_images(shop: Workshop, release: str, containers: list[str
 async def _file(shop: Workshop, download: Download) -> None:
     await shop.sources.checksum(download.checksum, download.url)
     await shop.sources.probe(download.url)
+
+
+async def _wheel(shop: Workshop, address: str) -> None:
+    async with shop.downloads:
+        await shop.sources.probe(address)
 
 
 async def _container(shop: Workshop, choices: Sequence[str], arch: str) -> None:

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sealcluster.api.built_in import NAMES, RECIPES, revisions_in
+from sealcluster.api.built_in import NAMES, OPERATOR, RECIPES, own_version, revisions_in, with_own_release
 from sealcluster.core import yaml_reader
 from sealcluster.core.builtin import FLANNEL, KUBERNETES
 from sealcluster.core.images import version_numbers
@@ -68,6 +68,11 @@ class Recipe:
             raise InvalidReference(
                 f"building {ref}: a built-in image needs the full version of a release, in the form {name}:vX.Y.Z",
                 remedy=f"correct the version; for an image on Docker Hub, write docker.io/library/{ref}",
+            )
+        if name == OPERATOR and found[1] != own_version():
+            raise UnsupportedImage(
+                f"building {ref}: this SealCluster has version {own_version()}, and assembles the operator only from its own package",
+                remedy=f"use {name}:v{own_version()}; or run SealCluster {found[1]}, or name a bundle that it has written as mirror",
             )
         releases = self.sources.get("releases")
         if releases is not None and found[1] not in releases:
@@ -136,7 +141,7 @@ def load_recipe(revision: int = 0, ref: str = KUBERNETES) -> Recipe:
         )
     chosen = revision or known[-1]
     paths = _paths(name, chosen)
-    return Recipe(name, chosen, paths, _read_sources(paths[_SOURCES])[name])
+    return Recipe(name, chosen, paths, with_own_release(name, _read_sources(paths[_SOURCES])[name]))
 
 
 def revision_up_to(revision: int, ref: str) -> int:

@@ -1,4 +1,4 @@
-"""The lowest layer: Python, its libraries and the CA certificates, from Debian's packages."""
+"""A root folder with Python, its libraries and the CA certificates, from Debian's packages."""
 
 import os
 import re
@@ -69,7 +69,7 @@ _CONTROL = ("Package", "Source", "Version", "Architecture", "Maintainer", "Homep
 
 
 def write(root: Path, architecture: str) -> None:
-    """Writes the layer's files into an empty folder."""
+    """Writes the files into an empty folder."""
     with _both_architectures():
         source = unpacked(_names(architecture))
         entries = [*packages(architecture)]

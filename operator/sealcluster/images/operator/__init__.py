@@ -1,0 +1,1 @@
+"""The image of the operator, which SealCluster assembles from its own package."""

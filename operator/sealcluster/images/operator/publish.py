@@ -1,0 +1,113 @@
+"""Takes the container image and the chart out of the built-in image of the operator, in the form in which a registry serves them."""
+
+from __future__ import annotations
+
+import gzip
+import hashlib
+import shutil
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from sealcluster.api.built_in import OPERATOR
+from sealcluster.core import yaml_reader
+from sealcluster.core.builtin import Origin
+from sealcluster.core.images import ImageInfo
+from sealcluster.core.ports import Progress
+from sealcluster.images.assembly.archive_writer import StoredImage
+from sealcluster.images.assembly.assemble import LAYER_TYPE, canonical, damaged, descriptor
+from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.digest import hex_of
+from sealcluster.images.errors import UnsupportedImage
+from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, load_json, parse_manifest
+from sealcluster.images.operator.build import REPOSITORY
+from sealcluster.images.operator.chart import packed, with_image
+from sealcluster.images.reference import RegistryReference, parse_reference
+from sealcluster.images.service import ImageService
+from sealcluster.images.store.content import ContentStore
+from sealcluster.render.part_files import tar_files
+
+CHARTS = f"charts/{OPERATOR}"
+"""The repository of the chart in a registry, and its folder in the built-in image."""
+_CHART_CONFIG = "application/vnd.cncf.helm.config.v1+json"
+_CHART_LAYER = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
+
+
+@dataclass(frozen=True, slots=True)
+class Operator:
+    """The parts of the operator. Their blobs are in the store."""
+
+    version: str
+    images: Mapping[str, StoredImage]
+    """The container images, by architecture."""
+    chart: Mapping[str, bytes]
+
+
+async def operator_parts(
+    service: ImageService, shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0, progress: Progress | None = None
+) -> Operator:
+    """Return the parts of a built-in image `sealcluster:vX.Y.Z`, which comes from the store, a bundle or its sources."""
+    infos = [await service.resolve(OPERATOR, ref, arch, shop.auth, progress, origin=Origin(recipe)) for arch in architectures]
+    images = {info.arch: await shop.run(_container, shop, info) for info in infos}
+    (part,) = (part for part in infos[0].parts if part.name == "charts")
+    async with service.open_part(part.digest) as path:
+        with path.open("rb") as file:
+            files = await shop.run(tar_files, file, lambda name: name.startswith(f"{CHARTS}/"), ref)
+    chart = {name.removeprefix(f"{CHARTS}/"): data for name, data in files.items()}
+    return Operator(infos[0].version.removeprefix("v"), images, chart)
+
+
+async def push_operator(service: ImageService, shop: Workshop, operator: Operator, registry: str) -> list[str]:
+    """Push the image, and then a chart that names it by its digest. Return the references of both, with their digests."""
+    image, chart = (place_in(registry, repository, operator.version) for repository in (REPOSITORY, CHARTS))
+    image_digest = await service.push(shop, operator.images, image)
+    files = with_image(operator.chart, f"{image.registry}/{image.repository}", digest=image_digest)
+    chart_digest = await service.push(shop, {"": await shop.run(chart_artifact, shop.store, files)}, chart)
+    return [f"{image}@{image_digest}", f"{chart}@{chart_digest}"]
+
+
+def place_in(registry: str, repository: str, version: str) -> RegistryReference:
+    """Return the reference of a repository below `HOST[:PORT][/PATH]`."""
+    reference = parse_reference(f"docker://{registry}/{repository}:{version}")
+    assert isinstance(reference, RegistryReference)
+    return reference
+
+
+def chart_artifact(store: ContentStore, chart: Mapping[str, bytes]) -> StoredImage:
+    """Write the artifact that `helm install oci://…` reads to the store. Blocking."""
+    config = _put(store, canonical(yaml_reader.load(chart["Chart.yaml"].decode())[0]))
+    archive = _put(store, packed(chart))
+    manifest = {
+        "schemaVersion": 2,
+        "mediaType": MANIFEST_TYPES[0],
+        "config": descriptor(_CHART_CONFIG, config),
+        "layers": [descriptor(_CHART_LAYER, archive)],
+    }
+    return StoredImage(_put(store, canonical(manifest)), MANIFEST_TYPES[0], dict.fromkeys((config, archive)))
+
+
+def _container(shop: Workshop, info: ImageInfo) -> StoredImage:
+    """Return the container image with all layers compressed, because nodes pull it over the network. Its ID stays the same. Blocking."""
+    if len(info.registry.tagged) != 1:
+        raise UnsupportedImage(f"reading {info.ref}: it does not have the operator's container image", remedy="write the bundle again")
+    if broken := [blob.digest for blob in info.registry.blobs if not shop.store.verify(blob.digest)]:
+        raise damaged(shop.store, broken)
+    document = load_json(shop.store.path(info.registry.tagged[0][0]).read_bytes(), info.ref)
+    document["layers"] = [_compressed(shop, layer) if layer["mediaType"] == LAYER_TYPE else layer for layer in document["layers"]]
+    manifest = parse_manifest(document, shop.limits, info.ref)
+    return StoredImage(_put(shop.store, canonical(document)), MANIFEST_TYPES[0], dict.fromkeys((manifest.config, *manifest.layers)))
+
+
+def _compressed(shop: Workshop, layer: Mapping[str, object]) -> dict[str, object]:
+    plain = shop.store.path(hex_of(str(layer["digest"])))
+    shop.make_room(plain.stat().st_size)
+    with shop.store.scratch() as scratch:
+        with plain.open("rb") as source, scratch.open("wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as target:
+            shutil.copyfileobj(source, target, 1 << 20)
+        with scratch.open("rb") as file:
+            blob = Descriptor(hashlib.file_digest(file, "sha256").hexdigest(), file.tell())
+        shop.store.adopt(scratch, blob.digest, blob.size)
+    return descriptor(f"{LAYER_TYPE}+gzip", blob)
+
+
+def _put(store: ContentStore, data: bytes) -> Descriptor:
+    return Descriptor(store.put(data), len(data))

@@ -1,0 +1,38 @@
+"""Installs SealCluster as its users do: from its wheel, in a new virtual environment."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+from labkit.manifests import ROOT
+from sealab import wheels
+from sealab.command import run
+from sealimage.wheels import build
+
+
+def install(folder: Path, source: Path = ROOT) -> Path:
+    """Builds the wheel of a work tree, and installs it with the locked wheels. Returns the path of the command `sealcluster`."""
+    wheel = build(folder / "dist", source)
+    run(sys.executable, "-m", "venv", "--without-pip", str(folder / "venv"))
+    pip = [
+        sys.executable,
+        "-I",
+        "-m",
+        "pip",
+        "--python",
+        str(folder / "venv/bin/python"),
+        "install",
+        "--quiet",
+        "--no-index",
+        "--no-compile",
+    ]
+    run(*pip, str(wheel), *map(str, wheels.pinned("amd64")), timeout=900)
+    return folder / "venv/bin/sealcluster"
+
+
+def command(program: Path, *words: str, timeout: float = 900) -> str:
+    """Runs the installed command where it cannot find the repository, and returns what it prints."""
+    env = {"PATH": "/usr/bin:/bin", "HOME": str(program.parents[2])}
+    done = subprocess.run([program, *words], cwd=env["HOME"], env=env, capture_output=True, text=True, timeout=timeout, check=False)
+    assert done.returncode == 0, f"{done.stdout[-4000:]}\n{done.stderr[-4000:]}"
+    return done.stdout
