@@ -3,7 +3,7 @@
 import json
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
 from labkit.cluster import Cluster
@@ -14,10 +14,14 @@ from sealab.mirror.process import start
 HELLO = "sealos.hub:5000/hello:v1"
 
 
-@contextmanager
-def mirror_of(*versions: str, arm64: bool = False, add_ons: Sequence[str] = ()) -> Iterator[Mirror]:
+def mirror_of(*versions: str, arm64: bool = False, add_ons: Sequence[str] = ()) -> AbstractContextManager[Mirror]:
     """Serves Flannel, add-ons and these versions of Kubernetes, the newest first, on loopback. No machine reaches it."""
-    refs = [*(f"kubernetes:{version}" for version in versions), FLANNEL, *add_ons]
+    return mirror_with([*(f"kubernetes:{version}" for version in versions), FLANNEL, *add_ons], arm64=arm64)
+
+
+@contextmanager
+def mirror_with(refs: Sequence[str], *, arm64: bool = False) -> Iterator[Mirror]:
+    """Serves the sources of these built-in images on loopback."""
     folders = [folder for ref in refs for folder in prepare(ref, arm64=arm64)]
     with tempfile.TemporaryDirectory() as scratch:
         mirror = start(folders, "127.0.0.1", 0, Path(scratch) / "mirror.log")

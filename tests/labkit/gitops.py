@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from labkit.gitops_checks import Object, Version
-from sealab.argocd import ArgoCD
+from sealab.argocd import VERSION, ArgoCD
 from sealab.plane import Plane
 
 
@@ -75,12 +75,12 @@ class History:
 
 
 @pytest.fixture
-def argocd() -> Iterator[Callable[[Plane], ArgoCD]]:
+def argocd() -> Iterator[Callable[..., ArgoCD]]:
     """Provides `argocd(plane)`, which installs Argo CD's CRDs and settings. Stops its processes after the test."""
     made: list[ArgoCD] = []
 
-    def install(plane: Plane) -> ArgoCD:
-        made.append(ArgoCD.install(plane))
+    def install(plane: Plane, version: str = VERSION) -> ArgoCD:
+        made.append(ArgoCD.install(plane, version))
         return made[-1]
 
     yield install

@@ -5,10 +5,13 @@ import os
 import subprocess
 import sys
 import tarfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
+from labkit.built_in import mirror_with
 from labkit.manifests import ROOT
 from sealab.command import output_tail, run
 
@@ -16,11 +19,20 @@ STAND_IN = "fb2127f578ec1ee5fc032146951111c1ba5aa5ed"
 """Commit that is taken for a release as long as no release has a tag. Its CustomResourceDefinition lacks fields."""
 
 
+@contextmanager
+def mirrored_sources() -> Iterator[None]:
+    """Makes this process and its children take the Python image and the wheels from the lab's mirror."""
+    with mirror_with(["sealcluster"]) as mirror, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SEALCLUSTER_MIRROR", mirror.url)
+        yield
+
+
 def make(source: Path, output: Path, *options: str) -> str:
     """Makes a release from a folder with the repository's files. Returns what is printed after the checksums."""
-    paths = os.pathsep.join(str(source / folder) for folder in ("hack/lab", "hack/image"))
+    paths = os.pathsep.join(str(source / folder) for folder in ("hack/lab", "hack/image", "operator"))
     command = [sys.executable, "-m", "sealimage", "release", "--output", str(output), *options]
-    done = subprocess.run(command, env={**os.environ, "PYTHONPATH": paths}, capture_output=True, text=True, check=False)
+    with mirrored_sources():
+        done = subprocess.run(command, env={**os.environ, "PYTHONPATH": paths}, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     sums = (output / "SHA256SUMS").read_text()
     assert done.stdout.startswith(sums)

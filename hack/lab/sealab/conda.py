@@ -1,4 +1,4 @@
-"""Takes Kubernetes, Helm and Traefik from conda-forge where `micromamba` is on the PATH, which saves compiling them.
+"""Takes Kubernetes, Helm, Traefik and Argo CD from conda-forge where `micromamba` is on the PATH, which saves compiling them.
 
 Unlike the official programs and the lab's own builds, these are linked dynamically.
 """
@@ -14,6 +14,7 @@ from sealab.paths import CACHE, locked
 
 KUBERNETES = ("v1.34.3", "v1.33.4", "v1.32.3", "v1.31.4", "v1.30.3", "v1.29.4", "v1.25.3", "v1.23.6")
 HELM = ("v3.19.0",)
+ARGO_CD = ("v3.3.6",)
 
 _PACKAGES = {
     "kubeadm": ("kubernetes-node", KUBERNETES),
@@ -25,6 +26,7 @@ _PACKAGES = {
     "kubectl": ("kubernetes-client", KUBERNETES),
     "helm": ("kubernetes-helm", HELM),
     "traefik": ("traefik", ("v3.7.1",)),
+    "argocd": ("argocd-cli", ARGO_CD),  # the one program is also the controllers and the repository server
 }
 """Command -> its package and the versions that the lab takes. The first version is the default."""
 

@@ -8,8 +8,10 @@ from labkit.chart import CHART, NAMESPACE, helm
 from labkit.cluster import Cluster
 from labkit.management import MASQUERADE, Management
 from labkit.product import journal, wait_for
+from labkit.releases import mirrored_sources
 from sealab.versions import KUBERNETES
-from sealimage.build import build, version
+from sealcluster.api.built_in import own_version
+from sealimage.build import build
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
@@ -39,9 +41,10 @@ def test_helm_installs_upgrades_in_the_middle_of_a_creation_and_leaves_clusters_
     here.apply(here.document(["m1"], name="mgmt", images=CLUSTER_IMAGES))
     management = Management(here.kubeconfig("mgmt"))
 
-    image = build(tmp_path / "image")
+    with mirrored_sources():
+        image = build(tmp_path / "image")
     m1.exec(f"ctr -n k8s.io images import --base-name {REPOSITORY} -", input=image.archive.read_bytes(), timeout=300)
-    assert f"{REPOSITORY}:{version()}" in m1.exec("ctr -n k8s.io images list -q").stdout.decode()
+    assert f"{REPOSITORY}:{own_version()}" in m1.exec("ctr -n k8s.io images list -q").stdout.decode()
     m1.exec(MASQUERADE)
     release(here, "install", "--create-namespace")
     first = management.pod()

@@ -100,4 +100,5 @@ def makes_a_cluster_with_the_same_operator(here, management):
     (first,) = image_ids(management.cluster)
     assert image_ids(Cluster(kubeconfig)) == {first}
     assert "@sha256:" in first
-    management.cluster.kubectl("patch", "sealcluster", "second", "--type=merge", "-p", '{"spec": {"paused": true}}')
+    # The operators that follow have no mirror, so they must find no cluster whose images they would download.
+    management.cluster.kubectl("delete", "sealcluster", "second", timeout=600)

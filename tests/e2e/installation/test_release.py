@@ -7,10 +7,11 @@ from labkit.docs import blocks
 from labkit.management import reach_registry
 from labkit.manifests import ROOT
 from labkit.product import LAB_KUBEADM
+from labkit.releases import mirrored_sources
 from sealab.command import run
 from sealab.gobuild import binary
 from sealab.versions import KUBERNETES
-from sealimage.build import version
+from sealcluster.api.built_in import own_version
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(5400)]
 
@@ -31,7 +32,8 @@ def test_the_quickstart_makes_a_cluster_from_a_release(site):
     desk, target = here.lab.machines.values()
     registry = ("registry.example", here.registry.address)
     insecure = ("--key", f"--insecure-registry {here.registry.address} --key")
-    run("make", "-C", str(ROOT), "release", f"REGISTRY=http://{here.registry.address}", timeout=3600)
+    with mirrored_sources():
+        run("make", "-C", str(ROOT), "release", f"REGISTRY=http://{here.registry.address}", timeout=3600)
 
     for tool in ("oras", "kubectl", "helm"):
         desk.exec(f"cat > /usr/local/bin/{tool} && chmod +x /usr/local/bin/{tool}", input=binary(tool).read_bytes())
@@ -39,11 +41,11 @@ def test_the_quickstart_makes_a_cluster_from_a_release(site):
 
     def enter(text, timeout=900):
         """Runs commands in the shell of somebody who has done the page's first step."""
-        path = f"export PATH=$PWD/sealcluster-{version()}:$PATH\n"
+        path = f"export PATH=$PWD/sealcluster-{own_version()}:$PATH\n"
         return desk.ssh('bash -ec "$(cat)"', input=(path + text).encode(), timeout=timeout).stdout.decode()
 
     printed = enter(shown("oras pull", registry, ("oras pull", "oras pull --plain-http")))
-    assert f"sealcluster {version()}" in printed.splitlines()
+    assert f"sealcluster {own_version()}" in printed.splitlines()
 
     def describe(name, machine):
         hosts = [("10.0.0.11-10.0.0.13", machine.address), (" --nodes 10.0.0.21,10.0.0.22", "")]

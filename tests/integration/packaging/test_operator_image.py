@@ -9,7 +9,6 @@ import tarfile
 import time
 import urllib.error
 import urllib.request
-import zipfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -19,32 +18,34 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
+from labkit import own_wheel
+from labkit.built_in import mirror_with
 from labkit.chart import IMAGE, render
 from labkit.crds import install
 from labkit.plane import fresh_plane
+from labkit.releases import mirrored_sources
 from sealab.command import progress
 from sealab.errors import LabError
 from sealab.plane import Plane
 from sealab.plane.pki import PlanePki
 from sealab.plane.ports import free_ports
 from sealab.requirements import install_missing
-from sealimage import base, wheels
-from sealimage.build import Built, build, check_libraries, python
+from sealab.wheels import requirements
+from sealcluster.api.built_in import own_version
+from sealcluster.images.operator.layers import PYTHON, SITE, USER
+from sealimage import wheels
+from sealimage.build import Built, build
+from sealimage.program import check_libraries
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="chroot and mount namespaces need root")
 MOST_BYTES = 50_000_000
-"""What a node downloads. Say so in the docs before raising it."""
+"""What a node downloads, with the lab's stand-in for the Python image. Say so in the docs before raising it."""
 
 
 @pytest.fixture(scope="module")
-def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Our wheel, built once: somebody may be editing the work tree."""
-    return wheels.build(tmp_path_factory.mktemp("wheel"))
-
-
-@pytest.fixture(scope="module")
-def image(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Built:
-    return build(tmp_path_factory.mktemp("image"), wheel)
+def image(tmp_path_factory: pytest.TempPathFactory) -> Built:
+    with mirrored_sources():
+        return build(tmp_path_factory.mktemp("image"))
 
 
 @pytest.fixture(scope="module")
@@ -73,17 +74,17 @@ def inside(root: Path, *command: str, env: Mapping[str, str], mounts: Mapping[st
     steps = [
         f"mount --bind {root} {root}",
         f"mount -t tmpfs -o mode=1777,size=32m tmpfs {root}/tmp",
-        f"mount -t tmpfs -o mode=0770,uid={base.USER},gid={base.USER} tmpfs {root}/var/lib/sealcluster",
+        f"mount -t tmpfs -o mode=0770,uid={USER},gid={USER} tmpfs {root}/var/lib/sealcluster",
         *(f"mount --bind -o ro {source} {root}{target}" for target, source in (mounts or {}).items()),
         f"mount -o remount,bind,ro {root}",
         'exec "$@"',
     ]
     enter = ["unshare", "--pid", "--fork", "--kill-child", f"--root={root}", "--mount-proc=/proc"]
     enter += [
-        f"--setuid={base.USER}",
-        f"--setgid={base.USER}",
+        f"--setuid={USER}",
+        f"--setgid={USER}",
         "--",
-        "/usr/bin/python3.11",
+        PYTHON,
         "-c",
         _EXEC,
         json.dumps([dict(env), list(command)]),
@@ -114,8 +115,8 @@ def test_the_same_sources_give_the_same_wheel(tmp_path: Path) -> None:
 
 def test_it_is_small_and_says_what_it_is(image: Built) -> None:
     settings = config(image)["config"]
-    assert settings["User"] == f"{base.USER}:{base.USER}"
-    assert settings["Entrypoint"] == ["/usr/bin/python3.11", "-m", "sealcluster.controller"]
+    assert settings["User"] == f"{USER}:{USER}"
+    assert settings["Entrypoint"] == [PYTHON, "-m", "sealcluster.controller"]
     assert settings["Labels"]["org.opencontainers.image.version"] == image.ref.split(":")[1]
     assert max(map(image.packed, image.manifests)) < MOST_BYTES
     (described,) = json.loads((image.layout / "index.json").read_text())["manifests"]
@@ -130,12 +131,12 @@ def test_it_is_small_and_says_what_it_is(image: Built) -> None:
 
 
 def test_our_own_code_is_a_small_layer_of_its_own(image: Built) -> None:
-    *below, ours = manifest(image)["layers"]
-    assert ours["size"] < 3_000_000 < min(layer["size"] for layer in below)
+    *_, dependencies, ours = manifest(image)["layers"]
+    assert ours["size"] < 3_000_000 < dependencies["size"]
     with tarfile.open(blob(image, ours["digest"])) as archive:
-        assert {name.removeprefix(f"{wheels.SITE}/").split("/")[0].split("-")[0] for name in archive.getnames() if wheels.SITE in name} - {
-            "usr"
-        } == {"sealcluster"}
+        assert {name.removeprefix(f"{SITE}/").split("/")[0].split("-")[0] for name in archive.getnames() if SITE in name} - {"usr"} == {
+            "sealcluster"
+        }
 
 
 def test_nothing_in_it_is_anybodys_but_roots_or_tells_of_the_machine_it_was_built_on(image: Built, root: Path) -> None:
@@ -152,7 +153,7 @@ def test_nothing_in_it_is_anybodys_but_roots_or_tells_of_the_machine_it_was_buil
 
 def test_there_is_no_shell_and_no_package_manager(root: Path) -> None:
     programs = {path.name for folder in ("usr/bin", "usr/sbin", "usr/local/bin") for path in (root / folder).iterdir()}
-    assert programs == {"python3", "python3.11", "sealcluster", "kubectl-seal"}
+    assert programs == {"python", "python3", "python3.11", "sealcluster", "kubectl-seal"}
 
 
 def test_a_library_that_is_missing_fails_the_build(root: Path) -> None:
@@ -166,31 +167,20 @@ def test_a_library_that_is_missing_fails_the_build(root: Path) -> None:
         hidden.rename(library)
 
 
-def test_a_wheel_cannot_write_beside_its_folder(tmp_path: Path) -> None:
-    evil = tmp_path / "evil-1-py3-none-any.whl"
-    with zipfile.ZipFile(evil, "w") as archive:
-        archive.writestr("../../../../../../etc/passwd", "")
-    with pytest.raises(LabError, match="leaves its folder"):
-        wheels.unpack([evil], tmp_path / "root")
-
-
 def test_scanners_find_what_is_in_it(root: Path) -> None:
-    status = root / "var/lib/dpkg/status.d"
-    assert {path.name for path in status.iterdir()} == set(base.PACKAGES)
-    assert "Version: " in (status / "libssl3").read_text()
+    assert "Package: libssl3\n" in (root / "var/lib/dpkg/status").read_text()
     assert "ID=debian" in (root / "etc/os-release").read_text()
-    locked = {line.split("==")[0] for line in wheels.LOCK.read_text().splitlines() if not line.startswith("#")}
-    found = {path.name.split("-")[0].lower() for path in (root / wheels.SITE).glob("*.dist-info")}
+    locked = {line.split("==")[0] for line in requirements().splitlines()}
+    found = {path.name.split("-")[0].lower() for path in (root / SITE).glob("*.dist-info")}
     assert found == locked | {"sealcluster"}
 
 
 def test_the_lock_is_what_the_developers_use() -> None:
     pins = dict(line.split("==") for line in (wheels.ROOT / "requirements-dev.txt").read_text().splitlines() if not line.startswith("#"))
     plain = {name.lower().replace("-", "_"): version for name, version in pins.items()}
-    for line in wheels.LOCK.read_text().splitlines():
-        if not line.startswith("#"):
-            name, version = line.split(" ")[0].split("==")
-            assert plain[name] == version, f"{name}: run make image-lock"
+    for line in requirements().splitlines():
+        name, version = line.split(" ")[0].split("==")
+        assert plain[name] == version, f"{name}: run make image-lock"
 
 
 def test_every_module_can_be_imported_on_a_read_only_root_by_nobody(image: Built, root: Path) -> None:
@@ -206,12 +196,12 @@ def test_every_module_can_be_imported_on_a_read_only_root_by_nobody(image: Built
         "open('/usr/x', 'w')\n"
     )
     done = subprocess.run(
-        inside(root, "/usr/bin/python3.11", "-c", script, env=variables(image)), capture_output=True, text=True, timeout=300, check=False
+        inside(root, PYTHON, "-c", script, env=variables(image)), capture_output=True, text=True, timeout=300, check=False
     )
     first, capabilities = done.stdout.splitlines()
     modules, user, group, authorities = map(int, first.split())
     assert modules > 150
-    assert (user, group, int(capabilities)) == (base.USER, base.USER, 0)
+    assert (user, group, int(capabilities)) == (USER, USER, 0)
     assert authorities > 100
     assert "Read-only file system: '/usr/x'" in done.stderr
 
@@ -221,9 +211,23 @@ def test_the_image_for_arm64_starts(image: Built, tmp_path: Path) -> None:
     install_missing({"qemu-aarch64": "qemu-user"}, progress)
     assert config(image, "arm64")["architecture"] == "arm64"
     image.unpack("arm64", tmp_path)
-    command = ["qemu-aarch64", *python(tmp_path, "arm64"), "-I", "-m", "sealcluster.controller"]
+    libraries = tmp_path / "usr/lib/aarch64-linux-gnu"
+    python = [libraries / "ld-linux-aarch64.so.1", "--library-path", libraries, tmp_path / PYTHON.lstrip("/")]
+    command = ["qemu-aarch64", *python, "-I", "-m", "sealcluster.controller"]
     done = subprocess.run(command, env={"SEALCLUSTER_UNKNOWN": "1"}, capture_output=True, text=True, timeout=600, check=False)
     assert "SEALCLUSTER_UNKNOWN" in done.stderr, done.stderr
+
+
+def test_a_wheel_and_the_image_itself_assemble_the_same_image(image: Built, root: Path, tmp_path: Path) -> None:
+    """An operator with an empty store must get the digest that the command line has recorded."""
+    words = ["image", "inspect", f"sealcluster:v{own_version()}", "--arch=amd64", "--arch=arm64", "-ojson"]
+    with mirror_with(["sealcluster"]) as mirror:
+        words.append(f"--mirror={mirror.url}")
+        of_wheel = own_wheel.command(own_wheel.install(tmp_path), *words)
+        command = inside(root, "/usr/local/bin/sealcluster", *words, env=variables(image))
+        done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout) == json.loads(of_wheel)
 
 
 def test_the_command_line_is_in_it(image: Built, root: Path) -> None:

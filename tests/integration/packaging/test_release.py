@@ -29,12 +29,14 @@ from labkit.chart import helm
 from labkit.docs import blocks
 from labkit.releases import make
 from labkit.tools import cosign
+from sealab import debian_python
 from sealab.command import run
 from sealab.errors import LabError
 from sealab.oci import Blobs
 from sealab.plane.ports import free_ports
 from sealab.registry import serve
-from sealimage import base, wheels
+from sealab.wheels import requirements
+from sealimage import wheels
 from sealimage.artifacts import Key, Registry, files, signature
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="apt downloads as a user of its own"), pytest.mark.timeout(3600)]
@@ -84,9 +86,10 @@ def test_it_is_complete_and_its_checksums_are_right(released: Release) -> None:
     assert {name: sha256((released.folder / name).read_bytes()) for name in sums} == sums
     assert set(sums) == {
         f"sealcluster-{VERSION}-py3-none-any.whl",
-        *(f"sealcluster-{VERSION}-linux-{name}.tar.gz" for name in base.ARCHITECTURES),
+        *(f"sealcluster-{VERSION}-linux-{name}.tar.gz" for name in debian_python.ARCHITECTURES),
+        *(f"sealcluster-{VERSION}-linux-{name}.cdx.json" for name in debian_python.ARCHITECTURES),
         f"sealcluster-operator-{VERSION}.tar",
-        *(f"sealcluster-operator-{VERSION}-{name}.cdx.json" for name in base.ARCHITECTURES),
+        *(f"sealcluster-operator-{VERSION}-{name}.cdx.json" for name in debian_python.ARCHITECTURES),
         f"sealcluster-chart-{VERSION}.tgz",
         "sealclusters.sealcluster.io.yaml",
         "seal.yaml",
@@ -102,14 +105,21 @@ def test_the_chart_in_the_registry_installs_the_released_image_by_its_digest(rel
     assert f"image: {released.registry}/sealcluster-operator:{VERSION}@{index['digest']}" in shown
 
 
-@pytest.mark.parametrize("architecture", base.ARCHITECTURES)
-def test_the_bill_of_materials_lists_every_package(released: Release, architecture: str) -> None:
-    bill = json.loads((released.folder / f"sealcluster-operator-{VERSION}-{architecture}.cdx.json").read_text())
+@pytest.mark.parametrize("architecture", debian_python.ARCHITECTURES)
+@pytest.mark.parametrize(
+    ("subject", "system"),
+    [
+        (f"sealcluster-operator-{VERSION}", {"python", *(name for name in debian_python.PACKAGES if "python" not in name)}),
+        (f"sealcluster-{VERSION}-linux", set(debian_python.PACKAGES)),
+    ],
+)
+def test_the_bill_of_materials_lists_every_package(released: Release, architecture: str, subject: str, system: set[str]) -> None:
+    bill = json.loads((released.folder / f"{subject}-{architecture}.cdx.json").read_text())
     parts: dict[str, Any] = {component["name"]: component for component in bill["components"]}
     read = Bom.from_json(bill)  # type: ignore[attr-defined]  # added by a decorator
     assert {str(component.purl) for component in read.components} == {part["purl"] for part in parts.values()}
-    locked = {line.split("==")[0].replace("_", "-") for line in wheels.LOCK.read_text().splitlines() if not line.startswith("#")}
-    assert set(parts) == {*base.PACKAGES, *locked, "sealcluster"}
+    locked = {line.split("==")[0].replace("_", "-") for line in requirements().splitlines()}
+    assert set(parts) == {*system, *locked, "sealcluster"}
     assert parts["libssl3"]["purl"].startswith("pkg:deb/debian/libssl3@3.") and parts["libssl3"]["purl"].endswith(f"arch={architecture}")
     assert parts["cryptography"]["licenses"] == [{"expression": "Apache-2.0 OR BSD-3-Clause"}]
     assert [name for name in locked if "licenses" not in parts[name]] == ["pyrage"], "its wheel names none"

@@ -1,13 +1,17 @@
 """Validation of add-ons, their values, and `spec.registries`."""
 
 import pytest
+import yaml
 
+from labkit.chart import GOLDEN
 from sealcluster.api import validate
+from sealcluster.api.built_in import default_values, own_version
 from unit.core.views import spec
 
 ROOT = {"name": "kubernetes", "ref": "kubernetes:v1.34.3"}
 TRAEFIK, METALLB, LOCAL_PATH, FLANNEL = "traefik:v3.7.13", "metallb:v0.16.2", "local-path:v0.0.37", "flannel:v0.28.11"
 CHART = "chart:https://charts.example/web:1.2.3"
+OPERATOR = f"sealcluster:v{own_version()}"
 FROM_SECRET = [{"secretKeyRef": {"name": "values", "key": "values.yaml"}}]
 
 
@@ -38,6 +42,14 @@ def ranges(*texts):
         (ranges("10.0.1.0/24"), "values.addresses[0]", "contains the address of host w1"),
         (ranges("10.96.0.0/28"), "values.addresses[0]", "spec.network.serviceSubnet"),
         *((ranges(text), "values.addresses[0]", "must be a range") for text in ("10.0.2.9-10.0.2.1", "10.0.2.1-9", "10.0.2.1-fd00::1", "")),
+        ({"ref": OPERATOR, "values": {"operator": {"replica": 2}}}, "values.operator.replica", "did you mean replicas?"),
+        ({"ref": OPERATOR, "values": {"operator": {"replicas": True}}}, "values.operator.replicas", "a whole number"),
+        ({"ref": OPERATOR, "values": {"operator": {"replicas": -1}}}, "values.operator.replicas", "at least 0"),
+        ({"ref": OPERATOR, "values": {"operator": {"logLevel": "debug"}}}, "values.operator.logLevel", "one of DEBUG, INFO"),
+        ({"ref": OPERATOR, "values": {"operator": {"mirror": "site.tar"}}}, "values.operator.mirror", "must be a list"),
+        ({"ref": OPERATOR, "values": {"watch": {"namespaces": ["a", "B"]}}}, "values.watch.namespaces[1]", "must match"),
+        ({"ref": OPERATOR, "values": {"podLabels": {"tier": 1}}}, "values.podLabels.tier", "must be text"),
+        ({"ref": OPERATOR, "args": ["true"]}, "args", "has no commands"),
         ({"ref": FLANNEL, "mode": "Remove"}, "mode", "all pods would lose their network"),
         ({"ref": CHART, "podNetwork": True, "mode": "Remove"}, "mode", "all pods would lose their network"),
         ({"ref": TRAEFIK, "chart": {"namespace": "web"}}, "chart", "is only for a ref of the form chart:"),
@@ -112,3 +124,9 @@ def test_a_bad_registry_gets_one_error(registries, field, message):
 def test_what_would_break_containerds_files_is_refused_by_the_model(registry):
     with pytest.raises(ValueError, match="registries"):
         spec(registries=[registry])
+
+
+def test_the_operator_takes_all_values_that_helm_takes():
+    samples = [default_values("sealcluster"), *(yaml.safe_load(file.read_text()) for file in GOLDEN.glob("*.values.yaml"))]
+    assert len(samples) > 2
+    assert [error for values in samples for error in errors({"ref": OPERATOR, "values": values})] == []

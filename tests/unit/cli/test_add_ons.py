@@ -3,6 +3,7 @@
 import pytest
 import yaml
 
+from sealcluster.api.built_in import own_version
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.input.pod_network import Network
 from sealcluster.cli.options import ClusterOptions
@@ -40,6 +41,13 @@ def test_add_ons_follow_flannel(asked, added):
 
 def test_an_add_on_that_is_named_as_an_image_keeps_its_version_and_flannel():
     assert refs(new(ROOT, "metrics-server:v0.7.2", add_ons=["metrics-server"])) == [ROOT, DEFAULT_NETWORK, "metrics-server:v0.7.2"]
+
+
+def test_the_operator_has_the_own_version_and_the_values_of_its_chart():
+    texts = ["sealcluster.operator.replicas=2", "sealcluster.watch.namespaces=a,b", "sealcluster.image.tag=1.10"]
+    document = new(add_ons=["sealcluster"], values=texts)
+    assert refs(document) == [ROOT, DEFAULT_NETWORK, f"sealcluster:v{own_version()}"]
+    assert values(document, "sealcluster") == {"operator": {"replicas": 2}, "watch": {"namespaces": ["a", "b"]}, "image": {"tag": "1.10"}}
 
 
 def test_standard_leaves_policies_to_another_pod_network(capsys):

@@ -2,6 +2,7 @@
 
 import asyncio
 import gzip
+import io
 import json
 import subprocess
 import sys
@@ -11,15 +12,17 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 from typer.testing import CliRunner
 
+from sealcluster.api.built_in import own_version
 from sealcluster.cli.main import app
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
-from unit.images.builders import files, rootfs
-from unit.images.upstream import ADD_ON_CONTAINERS, ARCHITECTURES, DOCUMENTS, METALLB_MANIFEST, Upstream
+from unit.images.builders import files, rootfs, sha
+from unit.images.upstream import ADD_ON_CONTAINERS, ARCHITECTURES, DOCUMENTS, METALLB_MANIFEST, WHEELS, Upstream
 
 KUBERNETES, FLANNEL = "kubernetes:v1.34.3", "flannel:v0.28.11"
 DEPLOYMENT = """apiVersion: apps/v1
@@ -36,7 +39,7 @@ echo '{DEPLOYMENT.format("quay.io/acme/web:2")}'
 
 
 @pytest.fixture
-def upstream(monkeypatch: pytest.MonkeyPatch) -> Iterator[Upstream]:
+def upstream(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Upstream]:
     """In a thread, because each command runs an event loop of its own."""
     loop, server = asyncio.new_event_loop(), Upstream()
     loop.run_until_complete(server.__aenter__())
@@ -45,6 +48,7 @@ def upstream(monkeypatch: pytest.MonkeyPatch) -> Iterator[Upstream]:
     server.add_kubernetes("v1.34.3")
     server.add_flannel()
     server.add_add_ons(monkeypatch)
+    server.add_operator(monkeypatch, tmp_path_factory.mktemp("lock"))
     yield server
     asyncio.run_coroutine_threadsafe(server.__aexit__(), loop).result()
     loop.call_soon_threadsafe(loop.stop)
@@ -195,6 +199,10 @@ def test_a_link_out_of_the_directory_is_refused(image, tmp_path: Path) -> None:
         (("bundle", KUBERNETES, "--file", "s.tar", "--upgrade-from", "v1.31.0"), "names no release of v1.32, v1.33"),
         (("bundle", KUBERNETES, "--file", "s.tar", "--with", "treafik"), "did you mean traefik?"),
         (("push", KUBERNETES, "kubernetes:v1"), "REGISTRY/REPOSITORY:TAG"),
+        *(
+            (("push-operator", text), "HOST[:PORT][/PATH]")
+            for text in ("https://127.0.0.1:1", "myself", "127.0.0.1:1/operator:v1", "user:secret@127.0.0.1:1", "", "127.0.0.1:1//a")
+        ),
         (("inspect", "missing.tar"), "there is no such file"),
         (("check", "registry.example/app:v1"), "not a built-in image"),
     ],
@@ -254,6 +262,33 @@ def test_push_keeps_the_digests_and_sends_each_blob_once(image, upstream: Upstre
     assert upstream.requests["upload"] == uploads
     pulled = image("inspect", target, "--arch=amd64", "--arch=arm64", state="third")["images"]
     assert [entry["digest"] for entry in pulled] == list(built.values())
+
+
+def test_push_operator_pushes_a_chart_that_names_the_image_also_from_a_bundle(image, upstream: Upstream) -> None:
+    registry, version = f"{upstream.address}/platform", own_version()
+    pushed = image("push-operator", f"oci://{registry}/")
+    assert pushed["command"] == (
+        f"helm install sealcluster oci://{registry}/charts/sealcluster --version {version}"
+        " --namespace sealcluster-system --create-namespace --plain-http"
+    )
+    manifests = upstream.tagged["platform/sealcluster-operator"]
+    index = json.loads(manifests[version][1])["manifests"]
+    assert [entry["platform"]["architecture"] for entry in index] == list(ARCHITECTURES)
+    assert {layer["mediaType"][-5:] for entry in index for layer in json.loads(manifests[entry["digest"]][1])["layers"]} == {"+gzip"}
+    (layer,) = json.loads(upstream.tagged["platform/charts/sealcluster"][version][1])["layers"]
+    with tarfile.open(fileobj=io.BytesIO(upstream.blobs[layer["digest"].removeprefix("sha256:")])) as chart:
+        named = yaml.safe_load(chart.extractfile("sealcluster/values.yaml"))["image"]
+    assert (named["tag"], named["digest"]) == ("", f"sha256:{sha(manifests[version][1])}")
+    assert pushed["image"] == f"{named['repository']}:{version}@{named['digest']}"
+
+    image("bundle", KUBERNETES, "--with=sealcluster", "--arch=amd64", "--arch=arm64", "--file=site.tar")
+    upstream.files.clear()
+    assert image("push-operator", registry, "--mirror=site.tar", state="site") == pushed
+
+
+def test_check_covers_the_operator(image, upstream: Upstream) -> None:
+    del upstream.files[WHEELS["arm64"][0]]
+    assert [line.split()[1] for line in image("check", code=3).splitlines() if line.startswith("FAILED")] == [WHEELS["arm64"][0]]
 
 
 def test_check_names_every_source_that_fails(image, upstream: Upstream) -> None:

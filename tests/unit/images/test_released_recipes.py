@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from sealcluster.api.built_in import NAMES
+from sealcluster.api.built_in import NAMES, OPERATOR
 from sealcluster.core.builtin import Origin
 from sealcluster.images.builtin import recipe
 from sealcluster.images.service import ImageService
@@ -26,7 +26,8 @@ JOINT = {f"{name}/r{revision}" for name in ("kubernetes", "flannel") for revisio
 async def identity(service: ImageService, revision: int, *names: str) -> str:
     """The recipe's files, and the images that the builder makes of them."""
     (fingerprint,) = {recipe.load_recipe(revision, name).fingerprint() for name in names}
-    digests = [(await service.resolve("image", SAMPLES[name], "amd64", ANONYMOUS, origin=Origin(revision))).digest for name in names]
+    lasting = [name for name in names if name != OPERATOR]  # its content is the package, and no release builds that of another
+    digests = [(await service.resolve("image", SAMPLES[name], "amd64", ANONYMOUS, origin=Origin(revision))).digest for name in lasting]
     return " ".join([fingerprint, *digests])
 
 

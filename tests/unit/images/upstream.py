@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import io
 import json
 import struct
+import zipfile
 import zlib
 from collections.abc import Mapping
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 import yaml
 from aiohttp import web
 
 from sealcluster.images.builtin.recipe import Document, Recipe
+from sealcluster.images.operator import package
 from unit.images.builders import INDEX, MANIFEST, Image, files, index, sha
 from unit.images.registry_server import Registry
 
@@ -71,6 +75,12 @@ DOCUMENTS = {
     f"{_TRAEFIK}/kubernetes-crd-definition-v1.yml": _DEFINITION.format("traefik.io", "middlewares"),
 }
 """Stand-ins for the manifests that recipes take from upstream. The digests of released recipes depend on them."""
+PYTHON = "docker.io/library/python:3.11.17-slim-bookworm"
+WHEELS = {
+    "any": ("files.pythonhosted.org/packages/pure-1-py3-none-any.whl", ["pure/", "pure/__init__.py", "pure/tests/a.py", "pure/a.pyi"]),
+    "amd64": ("files.pythonhosted.org/packages/fast-1-cp311-abi3-manylinux2014_x86_64.whl", ["fast.so"]),
+    "arm64": ("files.pythonhosted.org/packages/fast-1-cp311-abi3-manylinux2014_aarch64.whl", ["fast.so"]),
+}
 CHART_LAYER = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
 
 
@@ -157,6 +167,20 @@ class Upstream(Registry):
             return tuple(replace(document, sha256=sha(DOCUMENTS[document.url].encode())) for document in pinned(recipe))
 
         monkeypatch.setattr(Recipe, "documents", stand_ins)
+
+    def add_operator(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+        """Publishes the Python image and small wheels, and makes these the locked ones. The lock is written to the folder."""
+        self.add_container(PYTHON)
+        lines = []
+        for arch, (address, members) in WHEELS.items():
+            packed = io.BytesIO()
+            with zipfile.ZipFile(packed, "w") as archive:
+                for name in members:
+                    archive.writestr(zipfile.ZipInfo(name), arch)
+            self.files[address] = packed.getvalue()
+            lines.append(f"{arch} {sha(self.files[address])} {address}\n")
+        (folder / "wheels.lock").write_text("".join(lines))
+        monkeypatch.setattr(package, "LOCK", folder / "wheels.lock")
 
     def add_chart(self, repository: str, name: str, version: str, packed: bytes, **entry: object) -> None:
         """Publishes a chart as the only one in the index.yaml of a repository (`HOST/PATH`)."""

@@ -7,6 +7,6 @@ argocd.stop()
 """
 
 from sealab.argocd.manifests import NAMESPACE
-from sealab.argocd.processes import VERSION, ArgoCD
+from sealab.argocd.processes import QUICKEST, VERSION, ArgoCD
 
-__all__ = ["NAMESPACE", "VERSION", "ArgoCD"]
+__all__ = ["NAMESPACE", "QUICKEST", "VERSION", "ArgoCD"]

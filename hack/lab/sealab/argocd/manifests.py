@@ -1,4 +1,4 @@
-"""Installs Argo CD's CRDs, settings and default project, from the source of the module that the lab builds."""
+"""Installs Argo CD's CRDs, settings and default project, from the source of its Go module."""
 
 import json
 import secrets
@@ -12,9 +12,9 @@ _MODULE = "github.com/argoproj/argo-cd/v3"
 _KINDS = {kind: f"/apis/argoproj.io/v1alpha1/namespaces/{NAMESPACE}/{kind}" for kind in ("applications", "applicationsets", "appprojects")}
 
 
-def install(plane: Plane) -> None:
+def install(plane: Plane, version: str) -> None:
     """Applies CRDs, namespace, Argo CD's own default settings and the default project."""
-    manifests = module_folder("argocd", _MODULE) / "manifests"
+    manifests = module_folder("argocd", f"{_MODULE}@{version}") / "manifests"
     plane.kubectl("apply", "--server-side", "-k", str(manifests / "crds"))
     plane.kubectl("create", "namespace", NAMESPACE)
     plane.kubectl("apply", "--namespace", NAMESPACE, "-k", str(manifests / "base" / "config"))

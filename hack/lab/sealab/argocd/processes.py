@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from sealab import conda
 from sealab.argocd import manifests
 from sealab.command import progress
 from sealab.debian import LOADER, installed
@@ -23,6 +24,8 @@ from sealab.plane.process import Process, end, spawn
 from sealab.requirements import SEARCH, install_missing
 
 VERSION = "v3.2.11"
+QUICKEST = conda.ARGO_CD[0] if conda.available() else VERSION
+"""A version that need not be compiled, if this computer can get one."""
 
 _REDIS, _REPOSITORIES, _METRICS = 6379, 8081, 8082
 _SETS = {"metrics": 8090, "probe": 8091, "webhook": 8092}
@@ -37,6 +40,7 @@ class ArgoCD:
     """Argo CD beside one management plane."""
 
     plane: Plane
+    version: str = VERSION
     processes: dict[str, Process] = field(default_factory=dict)
 
     @property
@@ -45,14 +49,14 @@ class ArgoCD:
         return self.plane.folder / "argocd"
 
     @classmethod
-    def install(cls, plane: Plane) -> "ArgoCD":
+    def install(cls, plane: Plane, version: str = VERSION) -> "ArgoCD":
         """Builds Argo CD (minutes with cold caches) and applies CRDs and settings. Starts no process."""
-        binary("argocd", VERSION)
+        binary("argocd", version)
         install_missing(_TOOLS, progress)
-        made = cls(plane)
+        made = cls(plane, version)
         for name in ("tmp", "tls", "ssh", "gpg", "plugins"):
             (made.folder / name).mkdir(parents=True)
-        manifests.install(plane)
+        manifests.install(plane, version)
         return made
 
     def start(self, reach: Sequence[str] = ()) -> None:
@@ -100,17 +104,17 @@ class ArgoCD:
 
     def _repo_server(self) -> list[str]:
         loopback = ["--address", "127.0.0.1", "--port", str(_REPOSITORIES), "--metrics-address", "127.0.0.1"]
-        return [str(binary("argocd", VERSION)), "--redis", f"127.0.0.1:{_REDIS}", *loopback]
+        return [str(binary("argocd", self.version)), "--redis", f"127.0.0.1:{_REDIS}", *loopback]
 
     def _controller(self) -> list[str]:
         peers = ["--redis", f"127.0.0.1:{_REDIS}", "--repo-server", f"127.0.0.1:{_REPOSITORIES}"]
-        return [str(binary("argocd", VERSION)), *peers, "--metrics-port", str(_METRICS), "--namespace", manifests.NAMESPACE]
+        return [str(binary("argocd", self.version)), *peers, "--metrics-port", str(_METRICS), "--namespace", manifests.NAMESPACE]
 
     def _sets(self) -> list[str]:
         """Returns the command line of the ApplicationSet controller."""
         addresses = [word for what, port in _SETS.items() for word in (f"--{what}-addr", f"127.0.0.1:{port}")]
         peers = ["--argocd-repo-server", f"127.0.0.1:{_REPOSITORIES}"]
-        return [str(binary("argocd", VERSION)), *addresses, *peers, "--namespace", manifests.NAMESPACE]
+        return [str(binary("argocd", self.version)), *addresses, *peers, "--namespace", manifests.NAMESPACE]
 
     def _environment(self) -> dict[str, str]:
         return {
