@@ -1,9 +1,12 @@
 """Helpers for clusters with add-ons."""
 
+import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from labkit.built_in import HELLO
 from labkit.cluster import Cluster
+from labkit.product import wait_for
 from sealab.machines import Machine
 
 STANDARD = {
@@ -33,3 +36,26 @@ def pretend_queue(machines: Iterable[Machine]) -> None:
     listed = "printf 'kernel/%s.ko\\n' nft_queue nfnetlink_queue >> /lib/modules/$(uname -r)/modules.builtin"
     for machine in machines:
         machine.exec(f"modprobe -n nft_queue || {{ {listed} && depmod && modprobe -n nft_queue; }}")
+
+
+def assert_policies_enforced(cluster: Cluster, server_node: str, client_node: str) -> None:
+    """Checks that a policy that denies all blocks, and that one that allows admits. The cluster needs the image `hello`."""
+    for name, node in (("server", server_node), ("friend", client_node), ("stranger", client_node)):
+        cluster.kubectl("run", name, f"--image={HELLO}", "--overrides", json.dumps({"spec": {"nodeName": node}}))
+    cluster.kubectl("wait", "--for=condition=Ready", "--timeout=300s", "pod", "server", "friend", "stranger", timeout=310)
+    url = f"http://{cluster.get('pod', 'server')['status']['podIP']}:8080/"
+
+    def admitted() -> set[str]:
+        answers = {name: cluster.kubectl("exec", name, "--", "/hello", "get", url, check=False) for name in ("friend", "stranger")}
+        return {name for name, answer in answers.items() if answer.startswith("hello from server")}
+
+    wait_for("both clients to be admitted", lambda: admitted() == {"friend", "stranger"}, 180)
+    apply(cluster, _policy("deny-all", []))
+    wait_for("both to be blocked", lambda: not admitted(), 180)
+    apply(cluster, _policy("friends", [{"from": [{"podSelector": {"matchLabels": {"run": "friend"}}}]}]))
+    wait_for("one to be admitted", lambda: admitted() == {"friend"}, 180)
+
+
+def _policy(name: str, ingress: list[Any]) -> str:
+    spec = {"podSelector": {"matchLabels": {"run": "server"}}, "policyTypes": ["Ingress"], "ingress": ingress}
+    return json.dumps({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": name}, "spec": spec})

@@ -151,7 +151,8 @@ class ClusterOptions:
     network: Annotated[
         Network | None,
         typer.Option(
-            metavar="NAME", help="Pod network to add: flannel or none (default: flannel for a new cluster of only kubernetes:vX.Y.Z)."
+            metavar="NAME",
+            help="Pod network to add: flannel, cilium or none (default: flannel for a new cluster of only kubernetes:vX.Y.Z).",
         ),
     ] = None
     add_ons: AddOnsOption = None

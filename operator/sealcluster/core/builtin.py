@@ -12,6 +12,7 @@ from sealcluster.core.images import ImageInfo, version_numbers
 
 KUBERNETES = "kubernetes"
 FLANNEL = "flannel"
+CILIUM = "cilium"
 DEFAULT_NETWORK = "flannel:v0.28.11"
 """The pod network that `run` gives a new cluster."""
 RECIPE = "sealcluster.io/recipe"

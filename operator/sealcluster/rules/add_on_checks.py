@@ -9,6 +9,7 @@ from sealcluster.api.built_in import add_on_name, add_on_sources
 from sealcluster.api.conditions import Reason
 from sealcluster.api.validation.add_ons import value_errors
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
+from sealcluster.core.builtin import CILIUM
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.objects import field_at
@@ -42,14 +43,17 @@ def check_application(view: ClusterView, image: ImageInfo) -> None:
 
 
 def check_version(view: ClusterView, image: ImageInfo) -> None:
-    """Raise TerminalError if this add-on does not support the spec's version of Kubernetes."""
+    """Raise TerminalError if this add-on does not support the spec's version of Kubernetes, unless it is only to be installed once."""
+    entry = view.spec.image(image.name)
+    if entry is None or entry.mode is ApplicationMode.INSTALL_ONCE:
+        return
     version = view.destination or view.version
     constraint = image.labels.get(SUPPORTED_KUBERNETES, "")
     if _supports(constraint, version):
         return
     name = add_on_name(image.ref)
     fitting = release_for(name, version) if name else ""
-    remedy = f"set its ref to {fitting}, which does" if fitting else "use a version of it that does"
+    remedy = f"set its ref to {fitting}, which does" if fitting else "use another version of it or of Kubernetes"
     raise TerminalError(
         f"the add-on {image.name} ({image.ref}) supports Kubernetes {constraint[:80]}, but not {version}",
         reason=Reason.UPGRADE_NOT_SUPPORTED,
@@ -70,8 +74,7 @@ def obstacles_to_upgrade(view: ClusterView, phase: str) -> Iterator[Problem]:
     if version_numbers(view.destination or view.version)[:2] <= version_numbers(view.state.version)[:2]:
         return
     for image in view.applications:
-        entry = view.spec.image(image.name)
-        if entry is None or entry.mode is ApplicationMode.INSTALL_ONCE or not is_add_on(view.spec, image):
+        if not is_add_on(view.spec, image):
             continue
         try:
             check_version(view, image)
@@ -116,6 +119,8 @@ def _check_single_network(view: ClusterView, image: ImageInfo) -> None:
 def _check_cluster(view: ClusterView, entry: ClusterImage, image: ImageInfo) -> None:
     """Refuse a built-in add-on that would start, but not work with the cluster's settings."""
     name, documents = add_on_name(entry.ref), view.spec.kubeadm
+    if name == CILIUM and _goes_without_kube_proxy(view) and not effective_values(view, entry, image)["replaceKubeProxy"]:
+        raise _invalid("spec.kubeadm leaves kube-proxy out, so no Service would answer", "set the value replaceKubeProxy of cilium to true")
     lacks_strict_arp = name == "metallb" and not field_at(documents.kube_proxy, "ipvs", "strictARP")
     if lacks_strict_arp and documents.kube_proxy.get("mode", cluster_inputs(view).proxy_mode) == "ipvs":
         problem = "with kube-proxy in IPVS mode, every host would answer for the addresses of metallb"
@@ -123,6 +128,11 @@ def _check_cluster(view: ClusterView, entry: ClusterImage, image: ImageInfo) -> 
     if name == "metrics-server" and effective_values(view, entry, image)["verifyKubelets"] and not _kubelets_are_verifiable(view):
         problem = "the kubelets of this cluster sign their own certificates, so metrics-server cannot verify them"
         raise _invalid(problem, "to read their metrics all the same, set its value verifyKubelets to false")
+
+
+def _goes_without_kube_proxy(view: ClusterView) -> bool:
+    skipped = view.spec.kubeadm.init.get("skipPhases") or ()
+    return "addon/kube-proxy" in skipped or bool(field_at(view.spec.kubeadm.cluster, "proxy", "disabled"))
 
 
 def _kubelets_are_verifiable(view: ClusterView) -> bool:

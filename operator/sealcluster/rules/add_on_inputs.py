@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sealcluster.api import ClusterImage
-from sealcluster.api.built_in import add_on_name
+from sealcluster.api.built_in import ADD_ONS, add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.core import yaml_reader
 from sealcluster.core.add_ons import KUSTOMIZATION, NAMESPACE, Chart, charts_in
@@ -118,6 +118,8 @@ def _cluster_data(view: ClusterView) -> dict[str, object]:
 def _charts(entry: ClusterImage, found: list[Chart], values: Mapping[str, Any]) -> tuple[tuple[Chart, ...], list[File]]:
     """Return the charts as they are installed, and a file with the spec's values for each. Of several, each has its own key."""
     charts, files = [], []
+    if add_on_name(entry.ref) in ADD_ONS:  # their other values are for the recipe's templates
+        values = values.get("chartValues") or {}
     for chart in found:
         own = values if len(found) == 1 else values.get(chart.release) or {}
         files.append(File(f"charts/{chart.release}.spec-values.json", json.dumps(own).encode()))

@@ -50,6 +50,19 @@ def test_the_operator_has_the_own_version_and_the_values_of_its_chart():
     assert values(document, "sealcluster") == {"operator": {"replicas": 2}, "watch": {"namespaces": ["a", "b"]}, "image": {"tag": "1.10"}}
 
 
+def test_cilium_takes_the_place_of_flannel_and_of_its_policy_agent():
+    assert refs(new(network=Network.CILIUM, add_ons=["standard"])) == [ROOT, "cilium:v1.20.5", LOCAL_PATH, METRICS]
+    assert refs(new(ROOT, "cilium:v1.20.5")) == [ROOT, "cilium:v1.20.5"]
+    with pytest.raises(TerminalError, match="cilium is a pod network"):
+        new(add_ons=["cilium"])
+
+
+def test_only_a_new_cluster_goes_without_the_kube_proxy_that_cilium_replaces():
+    replacing = ["cilium.replaceKubeProxy=true"]
+    assert new(network=Network.CILIUM, values=replacing)["spec"]["kubeadm"] == {"init": {"skipPhases": ["addon/kube-proxy"]}}
+    assert "kubeadm" not in build(ClusterOptions([], values=replacing), new(network=Network.CILIUM))["spec"]
+
+
 def test_standard_leaves_policies_to_another_pod_network(capsys):
     assert refs(new(add_ons=["standard"], network=Network.NONE)) == [ROOT, LOCAL_PATH, METRICS]
     assert "standard leaves out kube-network-policies" in capsys.readouterr().err

@@ -3,22 +3,26 @@
 import json
 
 import pytest
+import yaml
 
 from sealcluster.api.built_in import ADD_ONS, default_values
 from sealcluster.core.add_ons import ADD_ON, SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import inputs_of, newest_release
+from sealcluster.core.errors import TerminalError
 from sealcluster.core.objects import ObjectId
 from sealcluster.images.assembly.scan import Findings
 from sealcluster.images.errors import DigestMismatch, UnsupportedImage
 from sealcluster.render.manifests import objects_in, stages
+from sealcluster.rules.add_on_checks import check_application
 from sealcluster.rules.add_on_inputs import wanted_add_on
 from unit.core.views import spec, view
 from unit.images.test_built_in import KUBERNETES, build, rebuild
-from unit.images.upstream import ADD_ON_CONTAINERS, DOCUMENTS, METALLB_MANIFEST
+from unit.images.upstream import ADD_ON_CONTAINERS, CILIUM_CHART, DOCUMENTS, METALLB_MANIFEST
 
 RANGE = {"addresses": ["10.0.2.240-10.0.2.250"]}
 METALLB = {"name": "metallb", "ref": "metallb:v0.16.2", "values": RANGE}
 CHANGED = {
+    "cilium": {"replaceKubeProxy": True, "chartValues": {"hubble": {"enabled": False}}},
     "kube-network-policies": {"failOpen": False},
     "local-path": {"path": '/srv/my "volumes"', "defaultClass": False},
     "metallb": {"addresses": ["10.0.2.0/28", "fd00::10-fd00::20"]},
@@ -62,7 +66,7 @@ async def test_an_add_on_has_no_commands_and_is_built_again_from_its_record(upst
     info = await build(mirrored, ref)
     assert (info.type, info.commands, info.labels[ADD_ON]) == ("application", (), "true")
     assert info.labels[SUPPORTED_KUBERNETES].startswith(">=1.")
-    assert [item.source for item in inputs_of(info) if item.source not in DOCUMENTS] == ADD_ON_CONTAINERS[ref]
+    assert [item.source for item in inputs_of(info) if item.source not in DOCUMENTS and item.name != "Helm chart"] == ADD_ON_CONTAINERS[ref]
     upstream.add_container(ADD_ON_CONTAINERS[ref][0], {"rebuilt": "on a newer base"})
     assert await rebuild(mirrored, info) == info
 
@@ -81,7 +85,7 @@ async def test_a_changed_document_is_refused_before_the_large_downloads(upstream
     assert not upstream.requests["blob"]
 
 
-@pytest.mark.parametrize("name", CHANGED)
+@pytest.mark.parametrize("name", sorted(CHANGED.keys() - {"cilium"}))
 @pytest.mark.parametrize("is_changed", [False, True], ids=["defaults", "changed"])
 async def test_the_objects_are_complete_and_use_the_packed_images(objects, name, is_changed):
     found = await objects(name, CHANGED[name] if is_changed else None)
@@ -148,3 +152,33 @@ async def test_traefik_gets_an_address_of_metallb(objects):
     assert deployment["spec"]["replicas"] == 3
     assert not any("hostPort" in port for port in container(deployment)["ports"])
     assert [each["kind"] for each in stages(found.values()).custom] == ["GatewayClass", "Gateway"]
+
+
+def with_cilium(info, values=None, **settings):
+    entries = [{"name": "kubernetes", "ref": KUBERNETES}, {"name": info.name, "ref": info.ref, "values": values}]
+    return view(spec(images=entries, **settings), images={"amd64": (info,)}, registry_password="secret")
+
+
+async def test_cilium_is_upstreams_chart_with_the_packed_images(mirrored):
+    info = await build(mirrored, "cilium:v1.20.5")
+    add_on = wanted_add_on(with_cilium(info, CHANGED["cilium"]), info.name)
+    (chart,) = add_on.charts
+    ours, users = (yaml.safe_load(next(file.content for file in add_on.files if file.path == path)) for path in chart.values)
+    assert (chart.release, chart.namespace, chart.path) == ("cilium", "kube-system", "charts/cilium.tgz")
+    assert [ours["image"]["override"], ours["operator"]["image"]["override"]] == ADD_ON_CONTAINERS[info.ref]
+    assert (ours["kubeProxyReplacement"], "ipv6" in ours) == (True, False)
+    assert users == {"hubble": {"enabled": False}}
+
+
+async def test_a_chart_that_was_published_again_is_refused(upstream, mirrored):
+    info = await build(mirrored, "cilium:v1.20.5")
+    upstream.add_oci_chart(CILIUM_CHART, "1.20.5", b"another chart")
+    with pytest.raises(DigestMismatch, match="it differs from the chart that this cluster was built with"):
+        await rebuild(mirrored, info)
+
+
+async def test_without_kube_proxy_cilium_has_to_replace_it(mirrored):
+    info, without = await build(mirrored, "cilium:v1.20.5"), {"init": {"skipPhases": ["addon/kube-proxy"]}}
+    check_application(with_cilium(info, {"replaceKubeProxy": True}, kubeadm=without), info)
+    with pytest.raises(TerminalError, match="no Service would answer"):
+        check_application(with_cilium(info, kubeadm=without), info)

@@ -38,7 +38,9 @@ var (
 	}
 )
 """
+CILIUM_CHART = "quay.io/cilium/charts/cilium"
 ADD_ON_CONTAINERS = {
+    "cilium:v1.20.5": ["quay.io/cilium/cilium:v1.20.5", "quay.io/cilium/operator-generic:v1.20.5"],
     "kube-network-policies:v1.1.1": ["registry.k8s.io/networking/kube-network-policies:v1.1.1"],
     "local-path:v0.0.37": ["docker.io/library/busybox:1.37.0", "docker.io/rancher/local-path-provisioner:v0.0.37"],
     "metallb:v0.16.2": ["quay.io/metallb/controller:v0.16.2", "quay.io/metallb/speaker:v0.16.2"],
@@ -161,6 +163,7 @@ class Upstream(Registry):
             for ref in references:
                 self.add_container(ref)
         self.files |= {address: text.encode() for address, text in DOCUMENTS.items()}
+        self.add_oci_chart(CILIUM_CHART, "1.20.5", b"the chart")
         pinned = Recipe.documents
 
         def stand_ins(recipe: Recipe) -> tuple[Document, ...]:

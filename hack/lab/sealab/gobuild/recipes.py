@@ -11,6 +11,7 @@ _BUILD_DATE = "2026-01-01T00:00:00Z"
 
 
 _CONTAINERD = "github.com/containerd/containerd/v2"
+_CILIUM = "github.com/cilium/cilium"
 _FLANNEL = "github.com/flannel-io/flannel"
 
 _QUICK = ("-gcflags=all=-dwarf=false -l", "-gcflags=std=")
@@ -175,6 +176,21 @@ RECIPES: tuple[Recipe, ...] = (
         module="metallb",
         version="v0.16.2",
         commands={name: f"go.universe.tf/metallb/{name}" for name in ("controller", "speaker")},
+        flags=_QUICK,
+    ),
+    Recipe(
+        module="cilium",
+        version="v1.20.5",
+        commands={
+            "cilium-agent": f"{_CILIUM}/daemon",
+            "cilium-operator-generic": f"{_CILIUM}/operator",
+            "cilium-cni": f"{_CILIUM}/plugins/cilium-cni",
+            "cilium-dbg": f"{_CILIUM}/cilium-dbg",
+            "cilium-health-responder": f"{_CILIUM}/cilium-health/responder",
+            "cilium-mount": f"{_CILIUM}/tools/mount",
+            "cilium-sysctlfix": f"{_CILIUM}/tools/sysctlfix",
+        },
+        stamps={f"{_CILIUM}/pkg/version.ciliumVersion": "1.20.5"},
         flags=_QUICK,
     ),
     Recipe(module="versitygw", version="v1.8.0", commands={"versitygw": "github.com/versity/versitygw/cmd/versitygw"}),

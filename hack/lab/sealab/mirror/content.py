@@ -14,7 +14,7 @@ from sealab.command import progress
 from sealab.debian import require_tools
 from sealab.errors import LabError
 from sealab.gobuild import origin
-from sealab.mirror import add_ons, files, images, operator_sources
+from sealab.mirror import add_ons, cilium, files, images, operator_sources
 from sealab.paths import CACHE, locked
 
 FLANNEL = f"flannel:{images.FLANNEL}"
@@ -77,11 +77,13 @@ def _parts(ref: str, *, arm64: bool) -> list[_Part]:
         return [_Part("flannel", [*containers.inputs(), *others], lambda folder: images.write_flannel(folder, others))]
     if name == operator_sources.NAME:
         return [_Part(name, operator_sources.inputs(), operator_sources.write)]
+    if name == "cilium":
+        return [_Part(name, cilium.inputs(), cilium.write)]
     if name in add_ons.ADD_ONS:
         return [_Part(name, add_ons.inputs(name), add_ons.ADD_ONS[name][1])]
     if name != "kubernetes" or not version:
         raise LabError(
-            f"preparing the mirror for {ref}: it has only kubernetes:VERSION, {FLANNEL}, sealcluster, {', '.join(add_ons.ADD_ONS)}"
+            f"preparing the mirror for {ref}: it has only kubernetes:VERSION, {FLANNEL}, cilium, sealcluster, {', '.join(add_ons.ADD_ONS)}"
         )
     return [
         _Part("runtime", [*containers.inputs(), *map(origin, ("containerd", "runc", "helm")), *others], runtime),

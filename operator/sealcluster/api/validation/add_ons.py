@@ -13,7 +13,7 @@ from sealcluster.api.spec import SealClusterSpec
 from sealcluster.api.validation.chart_values import chart_value_errors
 from sealcluster.api.validation.images import secret_errors
 
-_TYPES = {bool: "true or false", int: "a whole number", str: "text", list: "a list of texts"}
+_TYPES = {bool: "true or false", int: "a whole number", str: "text", list: "a list of texts", dict: "a map"}
 _Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 
 

@@ -76,7 +76,9 @@ def bundle(
     upgrade_from: Annotated[
         str | None, typer.Option(metavar="VERSION", help="Oldest version in the cluster. Adds the minor versions in between.")
     ] = None,
-    network: Annotated[Network | None, typer.Option(metavar="NAME", help="Pod network to add, as for `run`: flannel or none.")] = None,
+    network: Annotated[
+        Network | None, typer.Option(metavar="NAME", help="Pod network to add, as for `run`: flannel, cilium or none.")
+    ] = None,
     add_ons: AddOnsOption = None,
 ) -> None:
     """Write one archive with all images that a cluster or its upgrade needs, by default for amd64.

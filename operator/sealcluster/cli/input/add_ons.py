@@ -13,7 +13,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_repository
 from sealcluster.cli.input.pod_network import is_built_in_root
 from sealcluster.core import user_yaml
-from sealcluster.core.builtin import DEFAULT_NETWORK, newest_release
+from sealcluster.core.builtin import CILIUM, DEFAULT_NETWORK, newest_release
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.objects import field_at
@@ -47,10 +47,13 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
 
 
 def _known(name: str) -> str:
-    if name in (*ADD_ONS, OPERATOR):
+    if name == CILIUM:
+        raise _invalid(f"reading --with: {CILIUM} is a pod network", f"write --network {CILIUM}")
+    choices = [each for each in (STANDARD, *ADD_ONS, OPERATOR) if each != CILIUM]
+    if name in choices:
         return name
-    nearest = difflib.get_close_matches(name, [STANDARD, *ADD_ONS, OPERATOR], 1)
-    hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join((STANDARD, *ADD_ONS, OPERATOR))}"
+    nearest = difflib.get_close_matches(name, choices, 1)
+    hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join(choices)}"
     raise _invalid(f"reading --with: there is no add-on {name[:60]!a}", hint)
 
 
@@ -106,6 +109,15 @@ def prepare_for_metallb(spec: Document) -> None:
     version = version_numbers(_kubernetes_version([image["ref"] for image in spec["images"]]))
     if mode == "ipvs" or (mode == "Auto" and version < _FIRST_WITHOUT_IPVS):
         spec["kubeadm"] = merged(spec.get("kubeadm", {}), {"kubeProxy": {"ipvs": {"strictARP": True}}})
+
+
+def prepare_for_cilium(spec: Document) -> None:
+    """Leaves kube-proxy out of a new cluster in which Cilium replaces it."""
+    entries = [image for image in spec["images"] if add_on_name(image["ref"]) == CILIUM]
+    if any(field_at(entry, "values", "replaceKubeProxy") is True for entry in entries):
+        skipped = field_at(spec, "kubeadm", "init", "skipPhases") or []
+        phases = list(dict.fromkeys([*skipped, "addon/kube-proxy"]))
+        spec["kubeadm"] = merged(spec.get("kubeadm", {}), {"init": {"skipPhases": phases}})
 
 
 def _invalid(message: str, remedy: str) -> TerminalError:

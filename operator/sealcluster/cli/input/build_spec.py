@@ -16,7 +16,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_metallb, set_values
+from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_cilium, prepare_for_metallb, set_values
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
 from sealcluster.cli.input.parsers import parse_bastion, refuse_strays
@@ -38,7 +38,7 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     spec: Document = dict(before["spec"]) if before else {}
     refuse_strays(options.images or (), [*(options.masters or ()), *(options.nodes or ())])
     refs, existing = [image_reference(text, options.transport) for text in options.images or ()], spec.get("images", [])
-    network = Network.NONE if spec.get("adopt") and options.network is not Network.FLANNEL else options.network  # it has its own
+    network = Network.NONE if spec.get("adopt") and options.network is None else options.network  # it has its own
     known_refs = [image["ref"] for image in existing]
     refs = with_pod_network(refs, network, known_refs)
     add_ons = add_on_refs(options.add_ons or (), [*known_refs, *refs])
@@ -58,6 +58,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     _add_networks(spec, options, known)
     if "metallb" in map(add_on_name, add_ons):
         prepare_for_metallb(spec)
+    if before is None:
+        prepare_for_cilium(spec)
     metadata = dict(before["metadata"]) if before else {"name": options.name}
     return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": metadata, "spec": spec}
 

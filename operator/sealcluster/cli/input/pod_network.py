@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from enum import StrEnum
 
 from sealcluster.api.built_in import add_on_name
-from sealcluster.core.builtin import DEFAULT_NETWORK, FLANNEL, KUBERNETES, is_built_in
+from sealcluster.core.builtin import CILIUM, DEFAULT_NETWORK, KUBERNETES, is_built_in, newest_release
 from sealcluster.core.view import ClusterView
 
 _KNOWN = re.compile(r"antrea|calico|canal|cilium|flannel|kube-ovn|kube-router|tigera|weave")
@@ -18,20 +18,22 @@ class Network(StrEnum):
     """Values of --network."""
 
     FLANNEL = "flannel"
+    CILIUM = "cilium"
     NONE = "none"
 
 
 def with_pod_network(refs: Sequence[str], asked: Network | None, existing: Sequence[str]) -> list[str]:
-    """Returns the references of the command, with Flannel where it belongs. `existing`: those of the cluster, if there is one.
+    """Returns the references of the command, with a pod network where it belongs. `existing`: those of the cluster, if there is one.
 
-    Flannel comes right after the root file system, because applications may wait for their pods.
+    The network comes right after the root file system, because applications may wait for their pods.
     """
-    has_flannel = any(ref.startswith(f"{FLANNEL}:") for ref in (*refs, *existing))
-    others = [ref for ref in refs if not add_on_name(ref)]
+    others = [ref for ref in refs if add_on_name(ref) in ("", CILIUM)]
     only_root = not existing and len(others) == 1 and is_built_in_root(refs[0])
-    if has_flannel or asked is Network.NONE or not (only_root or asked is Network.FLANNEL):
+    network = asked or (Network.FLANNEL if only_root else Network.NONE)
+    is_present = any(ref.startswith(f"{network}:") for ref in (*refs, *existing))
+    if network is Network.NONE or is_present:
         return list(refs)
-    return [*refs[:1], DEFAULT_NETWORK, *refs[1:]]
+    return [*refs[:1], newest_release(CILIUM) if network is Network.CILIUM else DEFAULT_NETWORK, *refs[1:]]
 
 
 def is_built_in_root(ref: str) -> bool:

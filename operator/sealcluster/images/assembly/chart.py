@@ -73,15 +73,10 @@ async def chart_image(shop: Workshop, ref: str, arch: str, wanted: str, origin: 
 
 async def build_chart(shop: Workshop, ref: str, arch: str, origin: Origin) -> ImageInfo:
     """Build the image of a chart. With recorded inputs, it has just the container images that it had."""
-    found = _REF.fullmatch(ref)
-    if found is None:
-        raise InvalidReference(
-            f"reading {ref[:200]!a}: it names no chart", remedy="write chart:https://REPOSITORY/NAME:VERSION, or with oci://"
-        )
-    place = _Place(*found.groups())
+    place = _place(ref)
     foreign = replace(shop, sources=shop.sources.for_users())
     shop.meter.report("downloading the chart")
-    packed = await (_from_registry if place.repository.startswith("oci://") else _from_index)(foreign, place)
+    packed = await download_chart(foreign, ref)
     labels = {"sealos.io.type": "application", ADD_ON: "true", SUPPORTED_KUBERNETES: await shop.run(_constraint, packed, ref)}
     if origin.inputs:
         references = [source for source in origin.inputs if source not in (ref, _UNPACKED_SOURCE)]
@@ -95,6 +90,21 @@ async def build_chart(shop: Workshop, ref: str, arch: str, origin: Origin) -> Im
     inputs += [Input("not packed", "", _UNPACKED_SOURCE, labels[UNPACKED])] if labels[UNPACKED] else []
     files = {_PACKED: (packed, PLAIN), BUILT_FROM: (built_from(inputs), PLAIN)}
     return await assemble(shop, Blueprint(ref, arch, labels, {}, (), files, registry_tree(containers)))
+
+
+async def download_chart(shop: Workshop, ref: str) -> bytes:
+    """Return the archive of the chart `chart:REPOSITORY/NAME:VERSION`."""
+    place = _place(ref)
+    return await (_from_registry if place.repository.startswith("oci://") else _from_index)(shop, place)
+
+
+def _place(ref: str) -> _Place:
+    found = _REF.fullmatch(ref)
+    if found is None:
+        raise InvalidReference(
+            f"reading {ref[:200]!a}: it names no chart", remedy="write chart:https://REPOSITORY/NAME:VERSION, or with oci://"
+        )
+    return _Place(*found.groups())
 
 
 async def _from_index(shop: Workshop, place: _Place) -> bytes:

@@ -15,6 +15,7 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
+from sealcluster.images.assembly.chart import download_chart
 from sealcluster.images.assembly.containers import Container, find_containers, find_first_container, pull_containers, registry_tree
 from sealcluster.images.assembly.files import fetch_programs
 from sealcluster.images.assembly.workshop import Workshop, in_order, together
@@ -113,6 +114,8 @@ class _Build:
             digests = await in_order(self._digest(download) for download in self._downloads)
             containers = await self._containers()
             await in_order(self._add_document(document) for document in self._recipe.documents())
+            if chart := self._recipe.chart(self._ref):
+                await self._add_chart(chart)
         except ImageNotFound as error:
             if not self._pins:
                 await releases.refuse_unknown(shop, self._recipe, self._ref, self._arch, error)
@@ -172,6 +175,15 @@ class _Build:
     async def _add_document(self, document: Document) -> None:
         self._documents[document.path] = await read_document(self._shop, document)
         self._inputs.append(Input(document.url.rpartition("/")[2], self._release, document.url, f"sha256:{document.sha256}"))
+
+    async def _add_chart(self, chart: str) -> None:
+        """Download the chart by its tag, like a container image, and record its digest."""
+        data = await download_chart(self._shop, chart)
+        digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
+        if self._pins.get(chart, digest) != digest:
+            raise DigestMismatch(f"pulling {chart}: it differs from the chart that this cluster was built with", remedy=_CHANGED)
+        self._documents[f"charts/{self._recipe.name}.tgz"] = data
+        self._inputs.append(Input("Helm chart", self._release, chart, digest))
 
     async def _fetch(self, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
         try:

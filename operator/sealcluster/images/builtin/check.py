@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from sealcluster.api.built_in import ADD_ONS, OPERATOR
 from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES, newest_release
 from sealcluster.core.errors import SealError
+from sealcluster.images.assembly.chart import download_chart
 from sealcluster.images.assembly.containers import check_configuration, find_first_container
 from sealcluster.images.assembly.workshop import Workshop, together
 from sealcluster.images.builtin import releases
@@ -42,6 +43,8 @@ async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], arch
             findings.append(await _finding(constants_address(release), _add_kubeadm_images(shop, release, containers)))
         files = [_finding(download.url, _file(shop, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
         files += [_finding(document.url, read_document(shop, document)) for document in recipe.documents()]
+        if chart := recipe.chart(ref):
+            files.append(_finding(chart, download_chart(shop, chart)))
         if recipe.name == OPERATOR:
             addresses = dict.fromkeys(wheel.address for arch in architectures for wheel in locked_wheels(arch))
             files += [_finding(address, _wheel(shop, address)) for address in addresses]

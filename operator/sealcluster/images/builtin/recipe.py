@@ -96,6 +96,10 @@ class Recipe:
         """Return the manifests that the image takes from upstream."""
         return tuple(Document(**entry) for entry in self.sources.get("documents", ()))
 
+    def chart(self, ref: str) -> str:
+        """Return the reference of the Helm chart that the image takes from upstream; empty if it takes none."""
+        return f"chart:{self.sources['chart']}".format(release=self.release(ref)) if "chart" in self.sources else ""
+
     def supported_kubernetes(self, ref: str) -> str:
         """Return the constraint on the version of Kubernetes for an add-on; empty for other images."""
         return str(self.sources.get("releases", {}).get(self.release(ref), ""))
