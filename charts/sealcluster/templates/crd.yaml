@@ -218,11 +218,12 @@ spec:
                   - ref
                   type: object
                   x-kubernetes-validations:
-                  - message: recipe is only for the built-in images kubernetes:vX.Y.Z, flannel:vX.Y.Z, kube-network-policies:vX.Y.Z,
+                  - message: recipe is only for the built-in images kubernetes:vX.Y.Z, cilium:vX.Y.Z, flannel:vX.Y.Z, kube-network-policies:vX.Y.Z,
                       local-path:vX.Y.Z, metallb:vX.Y.Z, metrics-server:vX.Y.Z, sealcluster:vX.Y.Z and traefik:vX.Y.Z
-                    rule: '!has(self.recipe) || self.ref.startsWith(''kubernetes:v'') || self.ref.startsWith(''flannel:v'')
-                      || self.ref.startsWith(''kube-network-policies:v'') || self.ref.startsWith(''local-path:v'') || self.ref.startsWith(''metallb:v'')
-                      || self.ref.startsWith(''metrics-server:v'') || self.ref.startsWith(''sealcluster:v'') || self.ref.startsWith(''traefik:v'')'
+                    rule: '!has(self.recipe) || self.ref.startsWith(''kubernetes:v'') || self.ref.startsWith(''cilium:v'')
+                      || self.ref.startsWith(''flannel:v'') || self.ref.startsWith(''kube-network-policies:v'') || self.ref.startsWith(''local-path:v'')
+                      || self.ref.startsWith(''metallb:v'') || self.ref.startsWith(''metrics-server:v'') || self.ref.startsWith(''sealcluster:v'')
+                      || self.ref.startsWith(''traefik:v'')'
                 maxItems: 64
                 type: array
               pullSecretRefs:
