@@ -150,7 +150,7 @@ crd: $(STAMP) ## generate crds/ and docs/api.md from the models, and what the ch
 	$(BIN)/python hack/gen_chart.py
 
 # --- what people install ---------------------------------------------------------------------------------------------
-image: $(STAMP) ## build the operator's image into build/, without a container engine
+image: $(STAMP) ## build the operator's image into build/, without a container engine or root
 	$(BIN)/python -m sealimage build
 
 release: $(STAMP) ## make everything that people install in build/release/, and push it: make release REGISTRY=host:port/path KEY=release.key

@@ -116,7 +116,7 @@ def test_pages_that_the_product_and_the_chart_name_exist() -> None:
 
 def test_pages_name_the_current_release() -> None:
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
-    named = re.compile(r"sealcluster(?:-[a-z]+)?[:-](\d+\.\d+\.\d+)")
+    named = re.compile(r"sealcluster(?:(?:-[a-z]+)?[:-]|:v| --version )(\d+\.\d+\.\d+)")
     pages = [*PAGES, ROOT / "charts/sealcluster/README.md"]
     found = [(place(page, text, m.start()), m[1]) for page in pages for text in [page.read_text()] for m in named.finditer(text)]
     assert [(where, release) for where, release in found if release != version] == []

@@ -44,7 +44,7 @@ def container_files(settings, info):
     def blob(entry):
         return settings.store / "blobs" / entry["digest"].removeprefix("sha256:")
 
-    ((digest, _),) = info.registry.tagged
+    ((digest, _),) = info.registry.manifests
     manifest, found = json.loads(blob({"digest": digest}).read_bytes()), []
     for layer in manifest["layers"]:
         with tarfile.open(blob(layer)) as tar:

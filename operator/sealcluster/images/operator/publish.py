@@ -87,11 +87,11 @@ def chart_artifact(store: ContentStore, chart: Mapping[str, bytes]) -> StoredIma
 
 def _container(shop: Workshop, info: ImageInfo) -> StoredImage:
     """Return the container image with all layers compressed, because nodes pull it over the network. Its ID stays the same. Blocking."""
-    if len(info.registry.tagged) != 1:
+    if len(info.registry.manifests) != 1:
         raise UnsupportedImage(f"reading {info.ref}: it does not have the operator's container image", remedy="write the bundle again")
     if broken := [blob.digest for blob in info.registry.blobs if not shop.store.verify(blob.digest)]:
         raise damaged(shop.store, broken)
-    document = load_json(shop.store.path(info.registry.tagged[0][0]).read_bytes(), info.ref)
+    document = load_json(shop.store.path(info.registry.manifests[0][0]).read_bytes(), info.ref)
     document["layers"] = [_compressed(shop, layer) if layer["mediaType"] == LAYER_TYPE else layer for layer in document["layers"]]
     manifest = parse_manifest(document, shop.limits, info.ref)
     return StoredImage(_put(shop.store, canonical(document)), MANIFEST_TYPES[0], dict.fromkeys((manifest.config, *manifest.layers)))
