@@ -97,8 +97,9 @@ class PrivateRegistry(BaseHTTPRequestHandler):
     do_HEAD = do_GET  # noqa: N815 - the name is the library's
 
     def forward(self):
+        request = urllib.request.Request(self.mirror + self.path.partition("?")[0], headers={"Accept": self.headers.get("Accept", "")})
         try:
-            with urllib.request.urlopen(self.mirror + self.path.partition("?")[0]) as answer:
+            with urllib.request.urlopen(request) as answer:
                 kept = {name: answer.headers[name] for name in ("Content-Type", "Docker-Content-Digest") if answer.headers[name]}
                 self.reply(200, kept, answer.read())
         except urllib.error.HTTPError as error:
