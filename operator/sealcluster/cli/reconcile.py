@@ -265,7 +265,9 @@ def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
     first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)
     if first is None:
         remedy = "`sealcluster status` shows more; when the cause is gone, run the same command again"
-        return f"stopped: {report.conditions[ConditionType.READY].message}", remedy, []
+        message, fault = report.conditions[ConditionType.READY].message, report.view.network.fault
+        cause = f"; the pod network: {fault}" if fault and fault not in message else ""
+        return f"stopped: {message}{cause}", remedy, []
     more = sum(p.terminal for p in report.problems) - 1
     others = f" (and {more} more problem{'s' if more != 1 else ''}: see `sealcluster status`)" if more else ""
     return f"stopped: {first.message}{others}", remedy_after_stop(first.remedy), last_output(report, first, LAST_LINES)

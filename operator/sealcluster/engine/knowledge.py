@@ -10,7 +10,7 @@ from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.observed_cluster import is_pod_network
+from sealcluster.core.observed_cluster import is_add_on, is_pod_network
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
@@ -130,10 +130,11 @@ class Knowledge:
         return self.network.verdict()
 
     def has_built_in_network(self) -> bool:
-        """Return True if the built-in pod network was applied. The records tell that before any image is loaded."""
+        """Return True if the built-in Flannel was applied. The records tell that before any image is loaded."""
         spec, state = self.desired.spec, self.state
         images = next(iter(self.images.values()), ())
-        names = {image.name for image in images if recipe_of(image) and is_pod_network(spec, image)}
+        networks = [image for image in images if recipe_of(image) and is_pod_network(spec, image)]
+        names = {image.name for image in networks if not is_add_on(spec, image)}  # Cilium is judged like any other network
         names |= {name for name, record in state.images.items() if record.recipe and record.ref.startswith(f"{FLANNEL}:")}
         applied = {name for name, record in state.guests.items() if record.rc == 0}
         return any(spec.image(name) is not None for name in names & applied)

@@ -26,6 +26,12 @@ def add_on_statuses(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[
     )
 
 
+def network_add_on_starts(view: ClusterView, plans: Mapping[str, PhasePlan]) -> bool:
+    """Return True if the pod network is an add-on whose pods are starting. Nodes are not Ready without it."""
+    networks = {image.name for image in view.applications if view.is_pod_network(image)}
+    return any(status.name in networks and status.state is AddOnState.STARTING for status in add_on_statuses(view, plans))
+
+
 def _verdict(view: ClusterView, plan: PhasePlan, image: ImageInfo) -> Verdict:
     problems = [problem for problem in plan.problems if problem.subject == image.name]
     keys = (action.key for action in plan.actions if action.subject == image.name)

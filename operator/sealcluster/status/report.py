@@ -21,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
-from sealcluster.status.add_ons import add_on_statuses
+from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
 
@@ -142,7 +142,8 @@ def make_report(
     details = _details(view, phases, plans, problems)
     step = _step(phases, plans, running)
     network_starts = view.network.built_in and bool(view.network.doubt) and view.healthy
-    add_on_starts = finished and view.healthy and details.get(C.GUESTS_APPLIED, ConditionValue.true()).reason is Reason.PROVISIONING
+    is_explained = view.healthy or network_add_on_starts(view, plans)
+    add_on_starts = finished and is_explained and details.get(C.GUESTS_APPLIED, ConditionValue.true()).reason is Reason.PROVISIONING
     waiting_for = _unhealthy(view, details) if (settling or network_starts or add_on_starts) and not found else ""
     assessment = Assessment(
         details=details,
