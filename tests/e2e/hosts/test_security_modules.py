@@ -19,9 +19,11 @@ pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(3600)]
 AGENT = "kube-network-policies"
 ENFORCING = {"apparmor": "aa-enabled --quiet", "selinux": 'test "$(getenforce)" = Enforcing'}
 UNCONFINE = """\
-echo '/usr/bin/(kubelet|containerd.*|runc) -- system_u:object_r:bin_t:s0' >/etc/selinux/default/contexts/files/file_contexts.local
+for name in kubelet containerd containerd-shim-runc-v2 runc; do
+  echo "/usr/bin/$name /usr/bin/true" >>/etc/selinux/default/contexts/files/file_contexts.subs
+done
 """
-"""What the `semanage` command of docs/hosts.md writes. Debian's policy lets these programs do too little for a cluster."""
+"""The command of docs/hosts.md. Debian's policy lets these programs do too little for a cluster."""
 LABELS = "for file in $(grep -l -x hello /proc/[0-9]*/comm); do cat ${file%comm}attr/current; done"
 
 
