@@ -6,7 +6,7 @@ import pytest
 
 from labkit.add_ons import apply
 from labkit.built_in import HELLO, mirror_of
-from labkit.cleanliness import assert_clean, picture
+from labkit.cleanliness import Intended, assert_clean, picture
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
 from labkit.product import wait_for
@@ -23,6 +23,11 @@ done
 CAPABILITIES = ["CHOWN", "KILL", "NET_ADMIN", "NET_RAW", "IPC_LOCK", "SYS_ADMIN", "DAC_OVERRIDE", "FOWNER", "SETGID", "SETUID", "SYSLOG"]
 """Cilium's own list without SYS_MODULE and SYS_RESOURCE, which a container may lack."""
 LAB_VALUES = {"l7Proxy": False, "securityContext": {"capabilities": {"ciliumAgent": CAPABILITIES, "cleanCiliumState": CAPABILITIES}}}
+UNTIL_THE_NEXT_BOOT = (
+    Intended("settings net.ipv4.fib_multipath_use_neigh: *", "the agent sets it, and records no former value"),
+    Intended("nft table ip raw: new", "an empty table of iptables; rules in it would be differences of their own"),
+    Intended("mounts /sys/fs/bpf bpf: new", "outside containers, systemd has mounted it, and other programs use it too"),
+)
 DENY_ALL = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "deny"}, "spec": {"podSelector": {}}}
 
 
@@ -55,4 +60,4 @@ def test_pods_reach_services_until_a_policy_forbids_it(site, has_kube_proxy):
         apply(cluster, json.dumps(DENY_ALL))
         wait_for("the policy to block", lambda: not any(answered()), 180)
         here.cli("delete", "default", "--reset", "--yes", "--state", str(here.folder / "state"))
-    assert_clean(before, {name: picture(machine) for name, machine in machines.items()})
+    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, *UNTIL_THE_NEXT_BOOT)
