@@ -8,6 +8,7 @@ import zipfile
 
 import pytest
 import yaml
+from hatchling.builders.sdist import SdistBuilder
 from hatchling.builders.wheel import WheelBuilder
 
 from labkit.manifests import ROOT
@@ -128,6 +129,11 @@ def test_the_wheel_has_exactly_the_files_that_go_into_the_image():
     own = {path for path in package.read_package().files if ".dist-info/" not in path}
     assert own == {path for path in wheel if "/." not in path}
     assert {"sealcluster/chart/Chart.yaml", "sealcluster/images/operator/wheels.lock"} <= own
+
+
+@pytest.mark.thorough
+def test_a_wheel_from_the_source_distribution_has_the_chart_too():
+    assert "operator/sealcluster/chart/Chart.yaml" in {file.distribution_path for file in SdistBuilder(str(ROOT)).recurse_included_files()}
 
 
 def test_version_licence_and_commands_are_those_of_the_project():
