@@ -298,7 +298,7 @@ def test_it_watches_and_answers_its_probes(image: Built, root: Path, plane: Plan
     (account / "token").write_text(grant(plane))
     (account / "ca.crt").write_bytes(PlanePki(plane.folder / "pki").ca.read_bytes())
     (account / "namespace").write_text("sealcluster-system")
-    place = "/var/run/secrets/kubernetes.io/serviceaccount"
+    place = "/run/secrets/kubernetes.io/serviceaccount"  # /var/run is an absolute link, which from here leads out of the image
     (root / place.lstrip("/")).mkdir(parents=True, exist_ok=True)
     (port,) = free_ports(1, tmp_path)
     command = inside(root, *config(image)["config"]["Entrypoint"], env=environment(image, plane, port), mounts={place: account})
