@@ -245,6 +245,8 @@ class HostFacts:
     """The address with which kubeadm has set up the kubelet; empty: unknown."""
     node_ipv6: str = ""
     """Its second address, with dual stack."""
+    kubelet_flags: str = ""
+    """The flags that kubeadm has written for the kubelet, separated by spaces."""
     journal: Mapping[str, JournalEntry] = field(default_factory=dict)
     """Latest entry of each step, in the order of the journal. Only this order tells which came first, because the host's clock may jump."""
     jobs: Mapping[str, JobFacts] = field(default_factory=dict)
@@ -359,6 +361,16 @@ class CrowdedDns:
     """Number of other Nodes that could take pods when the move of one of these pods failed; 0: none has."""
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class DeprecatedApi:
+    """A resource in a version of its API that Kubernetes is going to remove."""
+
+    removed_in: int
+    """The first minor version without it: 32 for v1.32."""
+    api_version: str
+    resource: str
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
@@ -376,6 +388,8 @@ class ClusterFacts:
     """Only observed in clusters with hardened defaults."""
     drain_blockers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By Node, why pods could not be evicted now. Only observed for the first few Nodes that are to be drained."""
+    deprecated_apis: Mapping[str, frozenset[DeprecatedApi] | None] = field(default_factory=dict)
+    """By control-plane host, those that were requested from its API server; None: it did not tell. Only observed before and during an upgrade."""
     kubeadm_version: str = ""
     """Kubernetes version in kubeadm's stored configuration, which a joining control-plane host gets. Only observed
     while such a host waits for an upgrade of the others."""

@@ -205,6 +205,18 @@ class EncryptionRecord(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class FlagCheck(Record):
+    """What the programs of a Kubernetes version last said about the cluster's flags and feature gates."""
+
+    digest: str = ""
+    """Covers the images and the settings."""
+    refused: Mapping[str, str] = field(default_factory=dict)
+    """By `Setting.key`: how its program has refused it."""
+    unanswered: Mapping[str, str] = field(default_factory=dict)
+    """By program: an error that names none of the settings."""
+
+
+@dataclass(frozen=True, slots=True)
 class RanRecord(Record):
     """What the control plane runs while the spec asks for other images or settings. Empty at all other times."""
 
@@ -265,6 +277,7 @@ class StateRecord(Record):
     """Kubernetes version from which the upgrade over several minor versions began; empty at all other times."""
     network_worked_before: str = ""
     """Digest of the rollout under way, if the pod network worked before one of its updates began. It then stops where it breaks the network."""
+    flag_check: FlagCheck = field(default_factory=FlagCheck)
     pki_created: bool = False
     first_keys: Mapping[str, FirstKey] = field(default_factory=dict)
     """By host name, for hosts in the spec that are not in the inventory yet. The inventory then keeps the key."""
@@ -415,6 +428,7 @@ class StateRecord(Record):
         data["served"] = {annotation: tuple(digests) for annotation, digests in data.get("served", {}).items()}
         data["refusals"] = {annotation: _parse(Refusal, record) for annotation, record in data.get("refusals", {}).items()}
         data["released"] = tuple(data.get("released", ()))
+        data["flag_check"] = _parse(FlagCheck, data.get("flag_check", {}))
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
         for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), (ImageRecord, "images"), (ImageRecord, "upgrade_path")):

@@ -12,6 +12,7 @@ from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports import Workload
 from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.deprecated_apis import DeprecatedApis
 from sealcluster.engine.knowledge import Knowledge
 
 log = logging.getLogger("sealcluster.engine")
@@ -32,6 +33,7 @@ class ClusterProbes:
     def __init__(self, known: Knowledge) -> None:
         self._known = known
         self._add_ons = AddOnMonitor(known)
+        self._deprecated_apis = DeprecatedApis(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
@@ -53,6 +55,7 @@ class ClusterProbes:
             facts = replace(facts, serving_requests=await self._serving_requests())
         if self._joins_during_upgrade():
             facts = replace(facts, kubeadm_version=await self._kubeadm_version())
+        facts = replace(facts, deprecated_apis=await self._deprecated_apis.observe(facts))
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
         return replace(facts, add_ons=await self._add_ons.observe(facts))

@@ -120,6 +120,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         generation=host_records.generation(texts.get("generation", ""), owner),
         node_address=host_records.node_address(texts.get("kubelet-flags", "")),
         node_ipv6=host_records.node_ipv6(texts.get("kubelet-flags", "")),
+        kubelet_flags=host_records.kubelet_flags(texts.get("kubelet-flags", "")),
         fence=host_records.fence(texts.get("fence", "")),
         journal=journal,
         jobs=jobs,

@@ -52,6 +52,12 @@ def node_address(flags: str) -> str:
         return ""
 
 
+def kubelet_flags(text: str) -> str:
+    """Return the flags in kubeadm's file for the kubelet, without the variable and the quotes around them."""
+    found = re.search(r'^KUBELET_KUBEADM_ARGS="?(.{0,4096})', text, re.MULTILINE)
+    return found[1].rstrip().removesuffix('"') if found else ""
+
+
 def node_ipv6(flags: str) -> str:
     """The IPv6 address that follows it; empty if there is none."""
     found = re.search(r"--node-ip=[0-9.]+,([0-9a-f:]+)", flags)

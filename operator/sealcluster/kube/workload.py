@@ -19,12 +19,13 @@ from typing import TypeVar
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
@@ -97,6 +98,15 @@ class KubeWorkload:
         document = ((found or {}).get("data") or {}).get("ClusterConfiguration", "")
         version = re.search(r"^kubernetesVersion: *[\"']?(v[\w.+-]+)", document, re.MULTILINE)
         return version[1] if version else ""
+
+    async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
+        """Return the deprecated APIs that were requested from the API server on this host. No other one can answer for it."""
+        endpoint = next((endpoint for endpoint in self._endpoints if endpoint.host == host), None)
+        if endpoint is None:
+            raise TransientError(f"reading the metrics of {host}: it is no control-plane host", reason=Reason.ENDPOINT_UNREACHABLE)
+        transport, _ = await self._session()
+        self._offer_tunnels(transport)
+        return requested_apis(await KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=1).raw("/metrics"))
 
     async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
         """Change the ClusterConfiguration in the ConfigMap kubeadm-config, if the cluster has one."""

@@ -27,10 +27,13 @@ from sealcluster.rules.distribute_rootfs import (
     FETCH_JOB,
     OFFER_JOB,
     PARTS_REPOSITORY,
+    PREPARE_JOB,
     common_layers,
+    next_rootfs,
     part_digests,
     parts_digest,
     parts_present,
+    preparation_job,
     registry_serves,
     rootfs_digest,
     rootfs_ready,
@@ -47,7 +50,6 @@ OFFER = ActionType("offer", "offer the root file system to other hosts", Stops.N
 EXCHANGE = ActionType("exchange", "download the root file system from other hosts", Stops.NOTHING)
 INSTALL = ActionType("install", "install the root file system", Stops.NOTHING)
 PREPARE = ActionType("prepare", "download and unpack its next update", Stops.NOTHING)
-PREPARE_JOB = "prepare-update"
 
 EXCHANGE_PORT = 5002
 """Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""
@@ -171,13 +173,9 @@ class DistributeRootfs(Phase):
 
 def _preparation(view: ClusterView, host: HostView) -> Job:
     """The job that unpacks what the host's next step needs: kubeadm of a version on the way, or the root file system."""
-    role = "control-plane" if host.is_control_plane else "worker"
     if (image := next_intermediate(view, host)) is not None:
-        op = PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, role)
-    else:
-        parts = tuple(part.digest for image in view.updates.revision(host).images for part in image.parts)
-        op = PrepareUpdate(f"{paths.rootfs(view.name)}.new", parts, view.version, role)
-    return Job(PREPARE_JOB, digest(*op.parts), op, timeout=1200)
+        return preparation_job(PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, "control-plane"))
+    return preparation_job(next_rootfs(view, host))
 
 
 def _fetch_job(view: ClusterView, host: HostView, parts: tuple[str, ...]) -> Job:

@@ -29,18 +29,19 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.conversion import convert, prepare
+from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
-from sealcluster.rules import waits
+from sealcluster.rules import flag_check, waits
 from sealcluster.rules.add_on_checks import obstacles_to_upgrade
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.conversion import needs_preparation
 from sealcluster.rules.disruption import cordoned, third_member
-from sealcluster.rules.distribute_rootfs import rootfs_ready
+from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd_versions import missing_patches, needed_patch
-from sealcluster.rules.hosts_file import api_address
+from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs, patches
 from sealcluster.rules.kubernetes_versions import (
     needs_kubeadm,
@@ -66,9 +67,10 @@ from sealcluster.rules.rollout_progress import (
     waits_for_update,
 )
 from sealcluster.rules.rollout_record import with_updates_recorded
-from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, update_order
+from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, reason_to_await_registry, update_order
 from sealcluster.rules.what_ran import must_return
 
+CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD)
 UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD)
@@ -120,6 +122,7 @@ class Rollout(Phase):
         if not problems:
             turns = Turns(view, waiting, begun, self.name)
             waiting = turns.waiting
+            actions += self._check_flags(view)
             actions += self._begin(view, turns)
             problems += self._no_third_member(view)
             if not begun and not silent:  # an update that has begun goes on, and that is what people wait for
@@ -140,6 +143,15 @@ class Rollout(Phase):
         )
 
     # --- hosts that wait ---------------------------------------------------------------------------------------
+    def _check_flags(self, view: ClusterView) -> Iterator[Action]:
+        """Yield the check on the host that is updated first, because that host needs the programs soon anyway."""
+        if flag_check.result(view) is not None:
+            return
+        host = min(flag_check.able_hosts(view), key=lambda h: (h.leaving, update_order(view, h)))
+        waiting_for = reason_to_await_registry(view) or ("" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE)
+        job = running_job(host, PREPARE_JOB) or flag_check.CHECK_JOB
+        yield Action(self.name, CHECK_FLAGS, host.name, flag_check.summary(view), waiting_for, subject=view.version, job=job)
+
     def _begin(self, view: ClusterView, turns: Turns) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
         for host in turns.drained_too_early:
@@ -162,7 +174,7 @@ class Rollout(Phase):
 
     def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> list[Problem]:
         """Why no further update may begin."""
-        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch, self._unfit_add_ons)
+        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch, self._unfit_add_ons, self._refused_flags)
         return [problem for check in checks for problem in check(view, waiting)]
 
     def _unfit_hosts(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
@@ -210,6 +222,9 @@ class Rollout(Phase):
 
     def _unfit_add_ons(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         return obstacles_to_upgrade(view, self.name) if waiting else iter(())
+
+    def _refused_flags(self, view: ClusterView, _waiting: Sequence[HostView]) -> Iterator[Problem]:
+        return flag_check.refused_flags(view, self.name)
 
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         """Once all kubelets have returned to an earlier version, a person has to ask for the rest."""
@@ -276,6 +291,13 @@ class Rollout(Phase):
             await executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
+        if action.type is CHECK_FLAGS:
+            await check_flags(context, view, host)
+        else:
+            await self._update(context, view, host, action)
+
+    async def _update(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        executor = context.executor
         if host.foreign and action.disruptive and not update_begun(view, host):
             await prepare(context, view, host)
         if action.disruptive:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
 from sealcluster.core.journal_steps import ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.ops import Job, PrepareUpdate
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_image
 from sealcluster.rules.rootfs_files import files_digest, rootfs_files
@@ -17,6 +19,7 @@ PARTS_REPOSITORY = "sealcluster/parts"
 FETCH_JOB = "fetch-parts"
 OFFER_JOB = "offer-parts"
 EXCHANGE_JOB = "exchange-parts"
+PREPARE_JOB = "prepare-update"
 
 
 def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -78,3 +81,14 @@ def parts_present(view: ClusterView, host: HostView) -> bool:
 def registry_serves(view: ClusterView, registry: HostView) -> bool:
     """True if the registry on this host was installed and listens."""
     return registry.facts is not None and registry.done("registry") and view.spec.registry.port in registry.facts.listening
+
+
+def next_rootfs(view: ClusterView, host: HostView) -> PrepareUpdate:
+    """Return the operation that unpacks the spec's root file system beside the one that the host runs."""
+    parts = tuple(part.digest for image in view.updates.revision(host).images for part in image.parts)
+    return PrepareUpdate(f"{paths.rootfs(view.name)}.new", parts, view.version, "control-plane" if host.is_control_plane else "worker")
+
+
+def preparation_job(op: PrepareUpdate) -> Job:
+    """Return the job of a preparation."""
+    return Job(PREPARE_JOB, digest(*op.parts), op, timeout=1200)

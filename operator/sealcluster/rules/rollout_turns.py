@@ -11,7 +11,7 @@ from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.plan import Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
-from sealcluster.rules import waits
+from sealcluster.rules import flag_check, waits
 from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.conversion import ready_for_conversion
 from sealcluster.rules.disruption import (
@@ -30,6 +30,7 @@ from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
+from sealcluster.rules.removed_apis import not_asked_yet
 from sealcluster.rules.rollout_gate import closed_window, missing_approval, reason_to_await_network
 from sealcluster.rules.rollout_progress import begins_with_drain, earlier_update_failed, spec_changed
 
@@ -155,8 +156,8 @@ class Turns:
             return REACHABLE_API_SERVER
         if view.adopted:
             return waits.for_step("the conversion to begin", "adopt")
-        if view.registry is None or not tree_ready(view, view.registry):
-            return waits.for_step("the registry to hold the new images", "distribute-registry")
+        if preparation := reason_to_await_registry(view) or _reason_to_await_checks(view):
+            return preparation
         if unprepared := next((h.name for h in view.desired if not ready_for_conversion(view, h)), ""):
             return waits.for_step(f"{unprepared} to be prepared for the conversion", "adopt", unprepared)
         if failing := next((h.name for h in self._begun if view.failing(h)), ""):
@@ -197,6 +198,20 @@ class Turns:
         for host in self._queue:
             taken.pop(host.name, None)
         return taken
+
+
+def reason_to_await_registry(view: ClusterView) -> str:
+    """Return the wait for the new container images; empty once hosts can pull them."""
+    if view.registry is None or not tree_ready(view, view.registry):
+        return waits.for_step("the registry to hold the new images", "distribute-registry")
+    return ""
+
+
+def _reason_to_await_checks(view: ClusterView) -> str:
+    """Return what is not known yet about the next Kubernetes version."""
+    if flag_check.result(view) is None:
+        return waits.for_step("the check of flags and feature gates", "rollout", action=flag_check.CHECK_ACTION)
+    return waits.for_time("a look at the deprecated APIs in use") if not_asked_yet(view) else ""
 
 
 def reason_not_to_update(view: ClusterView, host: HostView) -> str:

@@ -14,6 +14,8 @@ from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.rules.add_ons import Verdict, judge_add_on
+from sealcluster.rules.flag_check import unchecked_flags
+from sealcluster.rules.removed_apis import removed_apis
 from sealcluster.status.conditions import shorten
 
 
@@ -44,6 +46,8 @@ def warnings(view: ClusterView) -> tuple[str, ...]:
 
 
 def _warnings(view: ClusterView) -> Iterator[str]:
+    yield from removed_apis(view)
+    yield from unchecked_flags(view)
     if view.network.ignored_policy:
         yield (
             f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "

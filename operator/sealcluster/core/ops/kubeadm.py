@@ -178,6 +178,23 @@ class PrepareUpdate(Op):
         return Inputs({"directory": self.directory, "parts": self.parts, "version": self.version, "role": self.role, "images": ()})
 
 
+@operation(script="op_ask_programs", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class AskPrograms(Op):
+    """Run programs that `PrepareUpdate` has brought, with arguments that end them at once. `flag_check.read_answers` reads the output."""
+
+    directory: str
+    version: str
+    commands: tuple[tuple[str, ...], ...]
+    """Each is the name of a program and its arguments."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"directory": self.directory, "version": self.version, "programs": words(command[0] for command in self.commands)})
+        for number, command in enumerate(self.commands):
+            inputs.put(f"in/arguments/{number}", "\0".join(command[1:]).encode())
+        return inputs
+
+
 @operation(script="op_keep_manifests", repeatable=True, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class KeepManifests(Op):

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports.hosts import HostTarget
@@ -36,6 +36,10 @@ class Workload(Protocol):
 
     async def kubeadm_version(self) -> str:
         """The Kubernetes version in kubeadm's stored configuration; empty if it names none."""
+        ...
+
+    async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
+        """Return the deprecated APIs that were requested from the API server on this host since it started."""
         ...
 
     async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:

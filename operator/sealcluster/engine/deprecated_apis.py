@@ -1,0 +1,48 @@
+"""Asks the API servers for the deprecated APIs that were requested from them, while an upgrade lies ahead."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping
+
+from sealcluster.core.errors import SealError
+from sealcluster.core.facts import ClusterFacts, DeprecatedApi
+from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.knowledge import Knowledge
+from sealcluster.rules.removed_apis import hosts_to_ask
+
+log = logging.getLogger("sealcluster.engine")
+
+ASK_AGAIN_SECONDS = 600.0
+"""Time between two questions to an API server. Its metrics have megabytes, and an upgrade may wait for weeks."""
+RETRY_SECONDS = 60.0
+"""That time after a question without an answer."""
+
+
+class DeprecatedApis:
+    """Remembers the answers until the control plane is upgraded, because the upgrade restarts the API servers."""
+
+    def __init__(self, known: Knowledge) -> None:
+        self._known = known
+        self._answers: dict[str, frozenset[DeprecatedApi] | None] = {}
+        self._due: dict[str, float] = {}
+
+    async def observe(self, cluster: ClusterFacts) -> Mapping[str, frozenset[DeprecatedApi] | None]:
+        """Ask the API servers for which that is due, and return the answers of all."""
+        names = hosts_to_ask(self._known.control_plane_view())
+        self._answers = {name: self._answers.get(name) for name in names}
+        self._due = {name: self._due.get(name, float("-inf")) for name in names}
+        due = [name for name in names if name in cluster.ready_control_plane and self._due[name] <= monotonic()]
+        await asyncio.gather(*map(self._ask, due))
+        return dict(self._answers)
+
+    async def _ask(self, name: str) -> None:
+        try:
+            requested = await self._known.workload().deprecated_apis(name)
+        except SealError as error:  # people are warned while a server has never answered
+            log.info("reading the metrics of the API server on %s: %s", name, error)
+            self._due[name] = monotonic() + RETRY_SECONDS
+            return
+        self._answers[name] = requested | (self._answers.get(name) or frozenset())
+        self._due[name] = monotonic() + ASK_AGAIN_SECONDS
