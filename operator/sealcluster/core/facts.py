@@ -9,6 +9,7 @@ from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe
+from sealcluster.core.volumes import LocalVolume
 
 
 @dataclass(frozen=True, slots=True)
@@ -376,6 +377,8 @@ class ClusterFacts:
     """Only observed in clusters with hardened defaults."""
     drain_blockers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By Node, why pods could not be evicted now. Only observed for the first few Nodes that are to be drained."""
+    local_volumes: Mapping[str, tuple[LocalVolume, ...]] = field(default_factory=dict)
+    """By host. Only observed for hosts that leave or are to be drained; a host without an entry was not observed yet."""
     kubeadm_version: str = ""
     """Kubernetes version in kubeadm's stored configuration, which a joining control-plane host gets. Only observed
     while such a host waits for an upgrade of the others."""

@@ -13,6 +13,7 @@ from sealcluster.core.ports import Workload
 from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.volume_monitor import VolumeMonitor
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -32,6 +33,7 @@ class ClusterProbes:
     def __init__(self, known: Knowledge) -> None:
         self._known = known
         self._add_ons = AddOnMonitor(known)
+        self._volumes = VolumeMonitor(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
@@ -40,6 +42,7 @@ class ClusterProbes:
     def forget(self) -> None:
         """Look at the planned drains and at the add-ons again with the next observation."""
         self._add_ons.forget()
+        self._volumes.forget()
         self._blockers_at = float("-inf")
 
     async def facts(self) -> ClusterFacts:
@@ -55,6 +58,7 @@ class ClusterProbes:
             facts = replace(facts, kubeadm_version=await self._kubeadm_version())
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
+        facts = replace(facts, local_volumes=await self._volumes.observe(facts))
         return replace(facts, add_ons=await self._add_ons.observe(facts))
 
     def _requests_due(self, facts: ClusterFacts) -> bool:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 WEBHOOK = "ValidatingWebhookConfiguration"
 WORKLOADS = ("Deployment", "DaemonSet")
-WITH_DATA = (DEFINITION, "Namespace", "PersistentVolumeClaim")
+WITH_DATA = (DEFINITION, "Namespace", "PersistentVolume", "PersistentVolumeClaim")
 """Only a person may delete objects of these kinds."""
 PERSON = "kubectl"
 """The field manager of a person."""
@@ -29,6 +29,8 @@ _NAMESPACED = {
     ("v1", "ConfigMap"): True,
     ("v1", "Secret"): True,
     ("v1", "Service"): True,
+    ("v1", "Pod"): True,
+    ("v1", "PersistentVolume"): False,
     ("v1", "PersistentVolumeClaim"): True,
     ("apps/v1", "Deployment"): True,
     ("apps/v1", "DaemonSet"): True,
