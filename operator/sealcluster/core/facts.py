@@ -9,6 +9,7 @@ from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe
+from sealcluster.core.volumes import LocalVolume
 
 
 @dataclass(frozen=True, slots=True)
@@ -390,6 +391,8 @@ class ClusterFacts:
     """By Node, why pods could not be evicted now. Only observed for the first few Nodes that are to be drained."""
     deprecated_apis: Mapping[str, frozenset[DeprecatedApi] | None] = field(default_factory=dict)
     """By control-plane host, those that were requested from its API server; None: it did not tell. Only observed before and during an upgrade."""
+    local_volumes: Mapping[str, tuple[LocalVolume, ...]] = field(default_factory=dict)
+    """By host. Only observed for hosts that leave or are to be drained; a host without an entry was not observed yet."""
     kubeadm_version: str = ""
     """Kubernetes version in kubeadm's stored configuration, which a joining control-plane host gets. Only observed
     while such a host waits for an upgrade of the others."""

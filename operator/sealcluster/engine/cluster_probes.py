@@ -14,6 +14,7 @@ from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.deprecated_apis import DeprecatedApis
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.volume_monitor import VolumeMonitor
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -34,6 +35,7 @@ class ClusterProbes:
         self._known = known
         self._add_ons = AddOnMonitor(known)
         self._deprecated_apis = DeprecatedApis(known)
+        self._volumes = VolumeMonitor(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
@@ -42,6 +44,7 @@ class ClusterProbes:
     def forget(self) -> None:
         """Look at the planned drains and at the add-ons again with the next observation."""
         self._add_ons.forget()
+        self._volumes.forget()
         self._blockers_at = float("-inf")
 
     async def facts(self) -> ClusterFacts:
@@ -58,6 +61,7 @@ class ClusterProbes:
         facts = replace(facts, deprecated_apis=await self._deprecated_apis.observe(facts))
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
+        facts = replace(facts, local_volumes=await self._volumes.observe(facts))
         return replace(facts, add_ons=await self._add_ons.observe(facts))
 
     def _requests_due(self, facts: ClusterFacts) -> bool:
