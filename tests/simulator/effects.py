@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from sealcluster.core.evidence import Evidence
-from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, HostFacts, ServingRequest, Snapshot
+from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, DeprecatedApi, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.look import Look
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
@@ -40,6 +40,7 @@ from sealcluster.core.ports import (
     Workload,
     Workloads,
 )
+from sealcluster.core.ports.workload import Remains
 from sealcluster.core.state import StateRecord
 from simulator.forks import Ask
 
@@ -302,6 +303,12 @@ class _CountedWorkload:
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         return await self._effects.read(lambda: self._inner.drain_blockers(node, force=force, empty_dir=empty_dir))
+
+    async def free_node(self, name: str, uid: str) -> Remains:
+        return await self._effects.change(f"workload: free {name}", lambda: self._inner.free_node(name, uid))
+
+    async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
+        return await self._effects.read(lambda: self._inner.deprecated_apis(host))
 
     async def delete_node(self, name: str, uid: str) -> None:
         await self._effects.change(f"workload: delete {name}", lambda: self._inner.delete_node(name, uid))

@@ -393,6 +393,8 @@ class ClusterFacts:
     """By control-plane host, those that were requested from its API server; None: it did not tell. Only observed before and during an upgrade."""
     local_volumes: Mapping[str, tuple[LocalVolume, ...]] = field(default_factory=dict)
     """By host. Only observed for hosts that leave or are to be drained; a host without an entry was not observed yet."""
+    unbound_volumes: frozenset[str] = frozenset()
+    """Those volumes of `StateRecord.lost_claims` that have lost their claim."""
     kubeadm_version: str = ""
     """Kubernetes version in kubeadm's stored configuration, which a joining control-plane host gets. Only observed
     while such a host waits for an upgrade of the others."""

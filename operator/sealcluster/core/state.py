@@ -205,6 +205,16 @@ class EncryptionRecord(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class LostClaim(Record):
+    """A PersistentVolumeClaim whose volume only a lost host could use. Objects are named ``<namespace>/<name>``."""
+
+    claim: str
+    host: str
+    pods: tuple[str, ...] = ()
+    """The first few pods that used it."""
+
+
+@dataclass(frozen=True, slots=True)
 class FlagCheck(Record):
     """What the programs of a Kubernetes version last said about the cluster's flags and feature gates."""
 
@@ -298,6 +308,8 @@ class StateRecord(Record):
     """By annotation."""
     released: tuple[str, ...] = ()
     """Names of hosts that have left the cluster, the latest last. A restore of etcd may bring their Nodes back."""
+    lost_claims: Mapping[str, LostClaim] = field(default_factory=dict)
+    """By the name of the volume, until the claim is deleted or a host of that name is back."""
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
     seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
@@ -428,6 +440,8 @@ class StateRecord(Record):
         data["served"] = {annotation: tuple(digests) for annotation, digests in data.get("served", {}).items()}
         data["refusals"] = {annotation: _parse(Refusal, record) for annotation, record in data.get("refusals", {}).items()}
         data["released"] = tuple(data.get("released", ()))
+        claims = data.get("lost_claims", {}).items()
+        data["lost_claims"] = {name: _parse(LostClaim, {**lost, "pods": tuple(lost.get("pods", ()))}) for name, lost in claims}
         data["flag_check"] = _parse(FlagCheck, data.get("flag_check", {}))
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))

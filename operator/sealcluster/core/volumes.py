@@ -72,9 +72,16 @@ def local_volumes(volumes: Iterable[Object], node_labels: Mapping[str, Mapping[s
         phase, reference = field_at(volume, "status", "phase"), spec.get("claimRef")
         if not hosts or not reference or phase == "Available":
             continue
-        claim = "" if phase in ("Released", "Failed") else printable(f"{reference.get('namespace')}/{reference.get('name')}")
         path = field_at(spec, "local", "path") or field_at(spec, "hostPath", "path") or ""
-        yield LocalVolume(volume["metadata"]["name"], claim, hosts, printable(path))
+        yield LocalVolume(volume["metadata"]["name"], bound_claim(volume), hosts, printable(path))
+
+
+def bound_claim(volume: Object) -> str:
+    """Return ``<namespace>/<name>`` of the claim of a PersistentVolume; empty if it has none, or that was deleted."""
+    reference = field_at(volume, "spec", "claimRef")
+    if not reference or field_at(volume, "status", "phase") in ("Released", "Failed"):
+        return ""
+    return printable(f"{reference.get('namespace')}/{reference.get('name')}")
 
 
 def pods_by_claim(pods: Iterable[Object]) -> dict[str, list[str]]:

@@ -14,6 +14,7 @@ from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.deprecated_apis import DeprecatedApis
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.lost_claims import LostClaims
 from sealcluster.engine.volume_monitor import VolumeMonitor
 
 log = logging.getLogger("sealcluster.engine")
@@ -36,6 +37,7 @@ class ClusterProbes:
         self._add_ons = AddOnMonitor(known)
         self._deprecated_apis = DeprecatedApis(known)
         self._volumes = VolumeMonitor(known)
+        self._lost_claims = LostClaims(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
@@ -62,6 +64,7 @@ class ClusterProbes:
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
         facts = replace(facts, local_volumes=await self._volumes.observe(facts))
+        facts = replace(facts, unbound_volumes=await self._lost_claims.observe())
         return replace(facts, add_ons=await self._add_ons.observe(facts))
 
     def _requests_due(self, facts: ClusterFacts) -> bool:

@@ -129,11 +129,20 @@ class KubeClient:
         )
 
     async def delete(
-        self, resource: Resource, name: str, namespace: str | None = None, *, uid: str | None = None, version: str | None = None
+        self,
+        resource: Resource,
+        name: str,
+        namespace: str | None = None,
+        *,
+        uid: str | None = None,
+        version: str | None = None,
+        at_once: bool = False,
     ) -> bool:
-        """Delete an object. Returns False if it did not exist. Raises Conflict if UID or resourceVersion differ."""
+        """Delete an object, with `at_once` without its grace period. Returns False if it did not exist. Raises Conflict if UID or resourceVersion
+        differ."""
         preconditions = {k: v for k, v in (("uid", uid), ("resourceVersion", version)) if v}
-        body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions, "propagationPolicy": "Background"}
+        body: Object = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions, "propagationPolicy": "Background"}
+        body |= {"gracePeriodSeconds": 0} if at_once else {}
         return (await self._send("DELETE", resource, namespace, name, body=body, accept=(404,))).status != 404
 
     async def evict(self, name: str, namespace: str, *, dry_run: bool = False) -> bool:

@@ -23,12 +23,14 @@ from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, Serv
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
+from sealcluster.core.ports.workload import Remains
 from sealcluster.kube import bootstrap_tokens
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
+from sealcluster.kube.lost_node import free_round
 from sealcluster.kube.network import first_pod_error, network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
 from sealcluster.kube.objects import Objects
@@ -184,6 +186,17 @@ class KubeWorkload:
         """Why pods of the Node could not be evicted now. The API server judges the disruption budgets in a dry run."""
         _, blocked = await self._call(lambda client: evict_round(client, node, force=force, empty_dir=empty_dir, dry_run=True))
         return blocked
+
+    async def free_node(self, name: str, uid: str) -> Remains:
+        """One round of `lost_node.free_round`."""
+
+        async def free(client: KubeClient) -> Remains:
+            for _ in range(PATCH_ATTEMPTS - 1):
+                with suppress(Conflict):  # controllers taint the Node too
+                    return await free_round(client, name, uid)
+            return await free_round(client, name, uid)
+
+        return await self._call(free)
 
     async def delete_node(self, name: str, uid: str) -> None:
         """Delete the Node with this UID. Does nothing if it is gone or replaced by a new Node with the same name."""

@@ -1,7 +1,8 @@
 """Remove hosts: cordon, drain, release (load balancers, registry, etcd), clean, verify, forget.
 
-A lost host is released only when a person acknowledges the loss; its etcd member and its Node are then removed too. Until the first of these
-steps begins, the host can be put back into the spec at no cost. From then on it is removed even if it comes back into the spec.
+A lost host is released only when a person acknowledges the loss; its pods and volumes are then freed, and its etcd member and its Node removed.
+Until the first of these steps begins, the host can be put back into the spec at no cost. From then on it is removed even if it comes back
+into the spec.
 
 A host whose Node was deleted, such as with kubectl, leaves in the same way and joins again. A running kubelet does not register its Node again. A
 restarted one does, but the Node then gets another pod network than the host's bridge has, and its new pods fail. So that host joins again too,
@@ -19,6 +20,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.ops import Job, LeaveControlPlane
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -26,6 +28,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
+from sealcluster.phases.steps.lost_host import await_freed
 from sealcluster.rules import waits
 from sealcluster.rules.disruption import cordoned, max_unavailable, reason_not_to_drain, set_aside, unavailable_hosts
 from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
@@ -43,6 +46,7 @@ from sealcluster.rules.host_removal import (
     released,
 )
 from sealcluster.rules.init_control_plane import init_digest
+from sealcluster.rules.lost_claims import with_lost_claims, without_settled_claims
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import Guard, no_longer_used, reason_to_stay, replacement_joined
 
@@ -51,6 +55,8 @@ REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS)
 CORDON = ActionType("cordon", "cordon", Stops.PODS)
 DRAIN = ActionType("drain", "drain", Stops.PODS)
 CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
+FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
+FORGET_CLAIMS = ActionType("forget-claims", "forget claims of lost hosts", Stops.NOTHING)
 DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
 RELEASE = ActionType("release", "release the host", Stops.PODS)
 
@@ -123,7 +129,12 @@ class RemoveHosts(Phase):
         deleted = _deleted_nodes(view)
         if deleted:
             self._rejoin(view, deleted, actions, problems)
+        actions += self._forget_claims(view)
         return PhasePlan(tuple(actions), tuple(problems), done=0, total=len(view.leaving) + len(deleted))
+
+    def _forget_claims(self, view: ClusterView) -> list[Action]:
+        is_settled = without_settled_claims(view, view.state).lost_claims != view.state.lost_claims
+        return [Action(self.name, FORGET_CLAIMS, why="they were deleted, or their host is back", housekeeping=True)] if is_settled else []
 
     @staticmethod
     def _why(view: ClusterView, host: HostView) -> str:
@@ -192,13 +203,24 @@ class RemoveHosts(Phase):
             return self._next_reachable(view, host, has_member=member is not None)
         if not host.entry.leaving:
             return Step(BEGIN)
+        if gone:
+            return self._next_lost(view, host, has_member=member is not None)
         if member is not None and view.initialized:
             return self._remove_member(view)
         if view.node(host) is not None:
             return Step(DELETE_NODE)
-        problem = None if gone else not_clean(view, host, self.name)
-        job = "" if gone else running_job(host)
-        return Step(RELEASE, waits.for_time(f"its job {job} to end") if job else "", problem=problem)
+        job = running_job(host)
+        return Step(RELEASE, waits.for_time(f"its job {job} to end") if job else "", problem=not_clean(view, host, self.name))
+
+    def _next_lost(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
+        """The host's loss is acknowledged. Its workloads come first, because a change of etcd's members may have to wait for minutes."""
+        node = view.node(host)
+        if node is not None and all(key != OUT_OF_SERVICE for key, _, _ in node.taints):
+            return Step(FREE)
+        if has_member and view.initialized:
+            return self._remove_member(view)
+        is_known = not view.initialized or host.name in view.cluster.local_volumes
+        return Step(RELEASE if node is None else DELETE_NODE, "" if is_known else waits.for_time("a look at its volumes"))
 
     def _next_reachable(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
         """The host answers and is ours."""
@@ -259,8 +281,16 @@ class RemoveHosts(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """One step."""
-        host = view.hosts[action.subject or action.host]
-        executor = context.executor
+        if action.type is FORGET_CLAIMS:
+            await context.executor.update_state(lambda state: without_settled_claims(view, state))
+        else:
+            await self._remove(context, view, view.hosts[action.subject or action.host], action)
+
+    async def _remove(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        executor, node = context.executor, view.node(host)
+        gone = out_of_reach(host) and acknowledged(view, host)
+        if gone and with_lost_claims(view, view.state) != view.state:
+            await executor.update_state(lambda state: with_lost_claims(view, state))
         if action.type in (BEGIN, REJOIN):
             await executor.update_state(lambda s: _mark_leaving(s, host.name))
         elif action.type is CORDON:
@@ -277,17 +307,21 @@ class RemoveHosts(Phase):
             await remove_member(context, view, host, on=action.host)
         elif action.type is CLEAN:
             await clean(context, view, host)
+        elif action.type is FREE:
+            assert node is not None
+            await executor.workload.free_node(node.name, node.uid)
         elif action.type is DELETE_NODE:
-            node = view.node(host)
-            if node is not None:
-                await executor.workload.delete_node(node.name, node.uid)
+            assert node is not None
+            if gone:
+                await await_freed(context, node)
+            await executor.workload.delete_node(node.name, node.uid)
         else:
             await executor.update_state(lambda state: released(view, state, host.name))
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """All members of etcd see the removal of one."""
         others = view().joined_control_plane if action.type is REMOVE_MEMBER else ()
-        return {action.host, action.subject or action.host, *(h.name for h in others)}
+        return {action.host, action.subject or action.host, *(h.name for h in others)} - {""}
 
 
 def _deleted_nodes(view: ClusterView) -> list[HostView]:

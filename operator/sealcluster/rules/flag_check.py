@@ -76,16 +76,18 @@ def summary(view: ClusterView) -> str:
 
 
 def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
-    """Yield a problem for each flag and feature gate that a program of the next version has refused."""
+    """Yield one problem for all flags and feature gates that the programs have refused, because a condition shows only one."""
     answered = result(view)
     if answered is None or not answered.refused:
         return
-    running = _running(view)
-    for setting in dict.fromkeys(setting for question in questions(view) for setting in question):
-        if words := answered.refused.get(setting.key):
-            text = f"{setting.program} of {view.version} {words} {setting.title} ({setting.path})"
-            remedy = _remedy(view, setting, is_in_use=setting in running)
-            yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, phase=phase, remedy=remedy, cluster=True)
+    refused = [setting for question in questions(view) for setting in question if setting.key in answered.refused]
+    texts = dict.fromkeys(f"{s.program} {answered.refused[s.key]} {s.title} ({s.path})" for s in refused)
+    running, wanted = _running(view), _wanted(view)
+    # The spec's flags for the kubelet reach only hosts that join, so one edit can remove them.
+    joining = [_remedy(view, s, is_in_use=False) for s in refused if s in wanted and s.path.endswith(_JOIN_FLAGS)]
+    remedies = dict.fromkeys([*(_remedy(view, setting, is_in_use=setting in running) for setting in refused), *joining])
+    text = f"Kubernetes {view.version} would not start: {', '.join(texts)}"
+    yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, phase=phase, remedy="; ".join(remedies), cluster=True)
 
 
 def unchecked_flags(view: ClusterView) -> Iterator[str]:
@@ -97,17 +99,13 @@ def unchecked_flags(view: ClusterView) -> Iterator[str]:
 
 def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
     if not is_in_use:
-        return f"correct it, or remove it from {setting.path}"
+        return f"correct {setting.name} in spec.kubeadm, or remove it"
     go_back = f"set spec.images back to {view.state.version}"
     if setting.path.endswith(_ETCD_FLAGS):
-        return f"{go_back}: the settings of etcd cannot be changed"
-    if setting.path.endswith(_INIT_FLAGS):
-        return f"remove it from {KUBELET_FLAGS} on the hosts that have it"
-    if setting.path.endswith(_JOIN_FLAGS):
-        return f"remove it from {setting.path}, and from {KUBELET_FLAGS} on the hosts that have it"
-    return (
-        f"hosts are upgraded with the settings that they have, so {go_back} and remove it from {setting.path}; upgrade when that is Ready"
-    )
+        return f"{go_back}, because the settings of etcd cannot be changed"
+    if setting.path.endswith((_INIT_FLAGS, _JOIN_FLAGS)):
+        return f"remove {setting.name} from {KUBELET_FLAGS} on the hosts that have it"
+    return f"hosts are upgraded with the settings that they have, so {go_back} and remove what is named; upgrade when the cluster is Ready"
 
 
 def _upgrade_is_ahead(view: ClusterView) -> bool:

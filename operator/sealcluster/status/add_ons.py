@@ -15,6 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.rules.add_ons import Verdict, judge_add_on
 from sealcluster.rules.flag_check import unchecked_flags
+from sealcluster.rules.lost_claims import lost_claims
 from sealcluster.rules.removed_apis import removed_apis
 from sealcluster.status.conditions import shorten
 
@@ -48,6 +49,7 @@ def warnings(view: ClusterView) -> tuple[str, ...]:
 def _warnings(view: ClusterView) -> Iterator[str]:
     yield from removed_apis(view)
     yield from unchecked_flags(view)
+    yield from lost_claims(view)
     if view.network.ignored_policy:
         yield (
             f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from sealcluster.core.facts import ServingRequest
+from sealcluster.core.facts import DeprecatedApi, ServingRequest
 from sealcluster.core.objects import ObjectId
 from simulator.model.etcd import EtcdCluster
 from simulator.model.objects import StoredObject
@@ -47,6 +47,8 @@ class ModelNode:
     pods: int = 0
     """Number of pods to evict."""
     pressure: tuple[str, ...] = ()
+    freed_at: float = 0.0
+    """When its pods went after it was tainted as out of service; 0: they have not."""
 
 
 @dataclass
@@ -66,6 +68,8 @@ class ModelKube:
     """Bootstrap tokens and their expiry (correct Unix time)."""
     settings: str = ""
     """kubeadm's documents, if they have changed since the cluster was created."""
+    first_settings: str = ""
+    """Those with which it was created."""
     cluster_configuration: str = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\n"
     """What kubeadm has stored, as far as SealCluster changes it without kubeadm."""
     writes: int = 0
@@ -95,6 +99,12 @@ class ModelKube:
     """Name of a Deployment or DaemonSet to the last line of its pods, which crash."""
     blocked_evictions: dict[str, str] = field(default_factory=dict)
     """Node name to the reason why a disruption budget blocks evictions."""
+    deprecated_requests: dict[tuple[str, DeprecatedApi], float] = field(default_factory=dict)
+    """When a deprecated API was last requested from the API server of a host."""
+    without_metrics: set[str] = field(default_factory=set)
+    """Hosts whose API server does not answer to requests for its metrics."""
+    driver_detaches: bool = True
+    """False while the driver of the network volumes is down."""
     signing_duration: float = 365 * 86400.0
     """Seconds for which the certificates are valid that the cluster signs for kubelets."""
     serving_bootstrap: bool = False

@@ -27,6 +27,7 @@ from simulator.model.machine import (
     PKI,
     Machine,
 )
+from simulator.model.programs import check_stored_settings
 from simulator.model.restart_ops import check_etcd_upgrade, come_back, leave
 
 KUBERNETES = "/etc/kubernetes"
@@ -148,7 +149,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
         raise Failed(1, f"error execution phase certs: missing {', '.join(missing)}")
     _check_second_init(run, rebuilt=bool(op.snapshot))
     kube = run.model.new_kube(run.owner, machine.files.text(f"{PKI}/ca.crt"), config.domain, config.port, config.version)
-    kube.signing_duration = config.signing_duration
+    kube.signing_duration, kube.first_settings = config.signing_duration, op.config.decode()
     if op.snapshot:
         if op.snapshot not in machine.store:
             raise Failed(66, "starting etcd from the snapshot: the snapshot is not on this host")
@@ -371,6 +372,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     elif op.role == "control-plane" and (lacking := [n for n in ("kube-apiserver", "etcd") if f"{n}:{op.version}" not in machine.images]):
         raise Failed(1, f"[ERROR ImagePull]: failed to pull {lacking[0]}:{op.version}")
     if op.first:
+        check_stored_settings(run, kube.settings or kube.first_settings, op.version)
         _check_versions(run, kube, op.version)
     elif kube.version != op.version:
         raise Failed(1, f"the cluster's configuration is of {kube.version}")

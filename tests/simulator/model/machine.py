@@ -177,6 +177,8 @@ class Machine:
     """Copies of the control plane's static pods as kubeadm wrote them."""
     previous_manifests: dict[str, dict[str, bytes]] = field(default_factory=dict)
     """Copies from before each upgrade, by Kubernetes version."""
+    kubelet_flags: str = ""
+    """Further flags in kubeadm's file for the kubelet."""
     healthy_manifests: dict[str, bytes] = field(default_factory=dict)
     """Copies of edited manifests whose pods ran well."""
     snapshots: tuple[Snapshot, ...] = ()

@@ -35,6 +35,7 @@ _NAMESPACED = {
     ("apps/v1", "Deployment"): True,
     ("apps/v1", "DaemonSet"): True,
     ("storage.k8s.io/v1", "StorageClass"): False,
+    ("storage.k8s.io/v1", "VolumeAttachment"): False,
     ("apiextensions.k8s.io/v1", DEFINITION): False,
     ("admissionregistration.k8s.io/v1", WEBHOOK): False,
 }

@@ -90,6 +90,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         owner=machine.owner,
         fence=machine.fence,
         generation=machine.generation,
+        kubelet_flags=machine.kubelet_flags,
         node_address="".join(machine.node_ips[:1]),
         node_ipv6="".join(machine.node_ips[1:]),
         journal=dict(machine.journal),

@@ -8,11 +8,13 @@ from collections.abc import Callable, Mapping, Sequence
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, NodeFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
+from sealcluster.core.ports.workload import Remains
+from simulator.model import lost_nodes
 from simulator.model.etcd import NO_SPACE
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
@@ -96,6 +98,16 @@ class ModelWorkload:
         """The version in kubeadm's stored configuration."""
         return (await self._kube("reading kubeadm's configuration")).version
 
+    async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
+        """Return those that were requested from this API server since its pod started."""
+        kube = await self._kube(f"reading the metrics of {host}")
+        if host not in self._ready(kube) or host in kube.without_metrics:
+            raise TransientError(f"reading the metrics of {host}: no answer", reason=Reason.ENDPOINT_UNREACHABLE)
+        machine = self._model.network.at(next(endpoint.address for endpoint in self._endpoints if endpoint.host == host))
+        assert machine is not None
+        _, started = self._model.pods.sync(machine, self._model.now())["kube-apiserver.yaml"]
+        return frozenset(api for (name, api), when in kube.deprecated_requests.items() if name == host and when >= started)
+
     async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
         """Change the stored ClusterConfiguration."""
         kube = await self._writable("changing kubeadm's configuration")
@@ -150,6 +162,12 @@ class ModelWorkload:
         """Why evictions would be blocked."""
         blocked = (await self._kube(f"looking at the pods of {node}")).blocked_evictions.get(node, "")
         return (blocked,) if blocked else ()
+
+    async def free_node(self, name: str, uid: str) -> Remains:
+        """Taint a node as out of service if its UID matches."""
+        kube = await self._writable(f"freeing node {name}")
+        node = kube.nodes.get(name)
+        return lost_nodes.free(self._objects(kube), node) if node is not None and node.uid == uid else Remains()
 
     async def delete_node(self, name: str, uid: str) -> None:
         """Delete a node if its UID matches."""

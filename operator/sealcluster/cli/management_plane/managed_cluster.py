@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from sealcluster.api import RETRY_ANNOTATION, Host, RequestState, SealClusterStatus
-from sealcluster.api.conditions import Reason
+from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import default_kubeconfigs, read_kubeconfig
 from sealcluster.cli.errors import print_message
@@ -94,19 +94,23 @@ def plan(context: Context, management: ManagementOptions, cluster: str | None, o
     body = _read(context, management, cluster)
     reported = SealClusterStatus.model_validate(body.get("status") or {})
     found, recipes = reported.plan, reported.newer_recipes or ()
+    problems = [c.message for c in reported.conditions or () if (c.type, c.status) == (ConditionType.STALLED, "True")]
     if output is not Format.TEXT:
         document = found.dump() if found else {"total": 0, "steps": []}
+        document |= {"stalled": problems[0]} if problems else {}
+        document |= {"warnings": list(reported.warnings)} if reported.warnings else {}
         if recipes:
             document["newerRecipes"] = [newer.dump() for newer in recipes]
         emit(document, output)
         return found.total if found else 0
     name = body["metadata"]["name"]
+    notes = [*(f"stalled: {text}" for text in problems), *(f"warning: {text}" for text in reported.warnings or ()), *recipe_lines(recipes)]
     if found is None:
-        show([f"plan for {name}: nothing to do", *recipe_lines(recipes)])
+        show([f"plan for {name}: {'no step can run' if problems else 'nothing to do'}", *notes])
         return 0
     rows = [[step.host or "cluster", step.phase, planned(step)] for step in found.steps]
     more = [f"  … and {found.total - len(rows)} more"] if found.total > len(rows) else []
-    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more, *recipe_lines(recipes)])
+    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more, *notes])
     return found.total
 
 

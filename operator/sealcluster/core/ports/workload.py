@@ -12,6 +12,22 @@ from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports.hosts import HostTarget
 from sealcluster.core.ports.pki import PKI
 
+OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+"""The taint that tells Kubernetes that a Node's machine is off."""
+
+
+@dataclass(frozen=True, slots=True)
+class Remains:
+    """What a lost host's Node still holds."""
+
+    pods: int = 0
+    attachments: int = 0
+
+    @property
+    def is_empty(self) -> bool:
+        """True if it holds nothing."""
+        return not self.pods and not self.attachments
+
 
 @dataclass
 class DrainPods:
@@ -72,6 +88,10 @@ class Workload(Protocol):
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         """Return why pods of this Node could not be evicted now, without evicting any. Options as for `evict_pods`."""
+        ...
+
+    async def free_node(self, name: str, uid: str) -> Remains:
+        """Taint the Node with this UID as out of service. If it is not Ready, delete its pods without waiting for its kubelet."""
         ...
 
     async def delete_node(self, name: str, uid: str) -> None:

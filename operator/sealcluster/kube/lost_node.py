@@ -1,0 +1,55 @@
+"""Frees the pods and volumes of a Node whose host is lost, one round at a time."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from sealcluster.core.objects import field_at
+from sealcluster.core.ports.workload import OUT_OF_SERVICE, Remains
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.drain import MAX_CONCURRENT, needs_eviction
+from sealcluster.kube.errors import Conflict
+from sealcluster.kube.nodes import node_facts
+from sealcluster.kube.resources import NODES, PODS, VOLUME_ATTACHMENTS
+
+_TAINT = {"key": OUT_OF_SERVICE, "value": "nodeshutdown", "effect": "NoExecute"}
+
+
+async def free_round(client: KubeClient, name: str, uid: str) -> Remains:
+    """Taint the Node as out of service, delete its pods unless its kubelet still reports, and return what is left.
+
+    With the taint, Kubernetes evicts the pods and detaches their volumes without waiting for the kubelet. A kubelet that still runs stops its pods
+    itself. Deleting those would let a second instance write to the same data.
+    """
+    node = await client.find(NODES, name)
+    if node is None or node["metadata"]["uid"] != uid:
+        return Remains()
+    taints = field_at(node, "spec", "taints") or []
+    if all(taint["key"] != OUT_OF_SERVICE for taint in taints):
+        patch = {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "spec": {"taints": [*taints, _TAINT]}}
+        await client.patch(NODES, name, patch)
+    pods = [pod async for pod in client.pages(PODS, fields=f"spec.nodeName={name}") if needs_eviction(pod) and not _is_given_up(pod)]
+    if not node_facts(node).ready:
+        await _delete_at_once(client, pods)
+        pods = []
+    attachments = [each async for each in client.pages(VOLUME_ATTACHMENTS) if each["spec"]["nodeName"] == name]
+    return Remains(len(pods), len(attachments))
+
+
+def _is_given_up(pod: Mapping[str, Any]) -> bool:
+    """Return True if only finalizers keep the pod."""
+    return bool(pod["metadata"].get("deletionGracePeriodSeconds") == 0)
+
+
+async def _delete_at_once(client: KubeClient, pods: list[dict[str, Any]]) -> None:
+    limit = asyncio.Semaphore(MAX_CONCURRENT)
+
+    async def one(metadata: Mapping[str, Any]) -> None:
+        async with limit:
+            with suppress(Conflict):  # its StatefulSet has made another pod of this name meanwhile
+                await client.delete(PODS, metadata["name"], metadata["namespace"], uid=metadata["uid"], at_once=True)
+
+    await asyncio.gather(*(one(pod["metadata"]) for pod in pods))

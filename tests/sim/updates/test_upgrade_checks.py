@@ -1,0 +1,154 @@
+"""Before an upgrade: flags and feature gates that the next programs refuse stop it, and removed APIs that are in use are named."""
+
+import asyncio
+
+import pytest
+
+from sealcluster.core.facts import DeprecatedApi
+from sealcluster.engine.deprecated_apis import ASK_AGAIN_SECONDS
+from sealcluster.status.add_ons import warnings
+from sim.simulate import cluster, job_runs, simulate
+from sim.updates.common import Watch, images, versions
+from simulator.model.programs import CRASHING_FLAG, DROPPED_FLAG, DROPPED_GATES
+
+OLD, NEW, FAR = "v1.34.4", "v1.35.2", "v1.36.1"
+GATE, OTHER_GATE = DROPPED_GATES
+SOUND = {"cluster": {"apiServer": {"extraArgs": {"goaway-chance": "0.001"}}}, "kubelet": {"featureGates": {"KeptGate": True}}}
+DROPPED = {
+    "cluster": {"apiServer": {"extraArgs": {DROPPED_FLAG: "1", "feature-gates": f"{GATE}=true,KeptGate=true,{OTHER_GATE}=false"}}},
+    "kubelet": {"featureGates": {GATE: True}},
+    "kubeProxy": {"featureGates": {GATE: True}},
+}
+PREPARATIONS = {"prepare-update", "ask-programs", "registry-tree", "registry-parts", "registry-copy", "etcd-snapshot-update"}
+FLOW_SCHEMAS = DeprecatedApi(35, "flowcontrol.apiserver.k8s.io/v1beta3", "flowschemas")
+
+
+def spec(version, kubeadm=None, hosts=("m1", "w1"), **more):
+    return cluster(*hosts, images=images(version), kubeadm=kubeadm or {}, **more)
+
+
+async def refusal(sim, wanted):
+    """Submit the spec, and return the problem that stops it."""
+    sim.submit(wanted)
+    report = await sim.until(lambda r: r.blocked and r.view.generation == sim.desired.generation)
+    (problem,) = report.problems
+    assert problem.reason == "UpgradeNotSupported"
+    return problem
+
+
+@pytest.mark.parametrize("version", [NEW, pytest.param(FAR, marks=pytest.mark.thorough)])
+def test_what_the_next_version_refuses_is_named_at_once_and_touches_no_host(version):
+    async def scenario(sim):
+        await sim.settled()
+        sim.work()
+        watch = Watch(sim)
+        problem = await refusal(sim, spec(version, DROPPED))
+        assert f"kube-apiserver does not know the flag --{DROPPED_FLAG} (spec.kubeadm.cluster.apiServer.extraArgs)" in problem.message
+        for program, gate in (("kube-apiserver", GATE), ("kube-apiserver", OTHER_GATE), ("kubelet", GATE), ("kube-proxy", GATE)):
+            assert f"{program} does not know the feature gate {gate}" in problem.message
+        assert "KeptGate" not in problem.message
+        assert f"set spec.images back to {OLD}" in problem.remedy
+
+        problem = await refusal(sim, spec(version, SOUND))
+        assert GATE in problem.message, "kubeadm would upgrade with the stored settings, whatever the spec says"
+        await asyncio.sleep(600)
+        watch.stop()
+        assert watch.order == []
+        assert {step for steps in sim.work().values() for step in steps} <= PREPARATIONS
+
+        await sim.apply(spec(OLD, SOUND))
+        await sim.apply(spec(version, SOUND))
+        assert set(versions(sim).values()) == {frozenset({version})}
+        assert sim.work()["m1"].count("ask-programs") == 1
+
+    simulate(spec(OLD, DROPPED), scenario)
+
+
+def test_a_flag_that_comes_with_the_upgrade_can_be_corrected_in_place_and_is_checked_before_the_approval():
+    async def scenario(sim):
+        await sim.settled()
+        problem = await refusal(sim, spec(NEW, {"kubelet": DROPPED["kubelet"]}, rollout={"approval": "Manual"}))
+        assert problem.remedy == f"correct {GATE} in spec.kubeadm, or remove it"
+        await sim.apply(spec(NEW, SOUND))
+
+    simulate(spec(OLD), scenario)
+
+
+def test_flags_of_the_kubelet_count_while_a_host_has_them():
+    first = {"init": {"nodeRegistration": {"kubeletExtraArgs": {DROPPED_FLAG: "1"}}}}
+
+    async def scenario(sim):
+        await sim.settled()
+        sim.machine("m1").kubelet_flags = f"--{DROPPED_FLAG}=1 --v=2"
+        problem = await refusal(sim, spec(NEW, first))
+        assert "kubeadm-flags.env on the hosts" in problem.remedy
+        sim.machine("m1").kubelet_flags, sim.kube.first_settings = "--v=2", ""
+        await sim.settled()
+
+    simulate(spec(OLD, first), scenario)
+
+
+def test_a_program_that_gives_no_verdict_is_a_warning():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(spec(NEW, {"cluster": {"scheduler": {"extraArgs": {CRASHING_FLAG: "1"}}}}))
+        report = await sim.until(lambda r: bool(warnings(r.view)))
+        assert warnings(report.view) == (
+            f"the flags and feature gates of kube-scheduler could not be checked against {NEW}: panic: runtime error",
+        )
+        await sim.settled()
+
+    simulate(spec(OLD), scenario)
+
+
+@pytest.mark.parametrize("job", ["prepare-update", "ask-programs"])
+def test_a_new_operator_goes_on_with_the_check(job):
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(spec(NEW, DROPPED))
+        await job_runs(sim, "m1", job)
+        await sim.operators[-1].kill()
+        sim.start()
+        assert OTHER_GATE in (await refusal(sim, spec(NEW, DROPPED))).message
+
+    simulate(spec(OLD, DROPPED), scenario)
+
+
+def test_without_flags_no_program_is_asked():
+    async def scenario(sim):
+        await sim.settled()
+        await sim.apply(spec(NEW))
+        assert "ask-programs" not in sim.work()["m1"]
+
+    simulate(spec(OLD), scenario)
+
+
+def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
+    hosts = ("m1", "m2", "m3")
+    later = DeprecatedApi(36, "storage.k8s.io/v1beta1", "volumeattributesclasses")
+    much_later = DeprecatedApi(37, "networking.k8s.io/v1beta1", "ipaddresses")
+
+    async def scenario(sim):
+        await sim.settled()
+        sim.kube.deprecated_requests = dict.fromkeys((("m2", FLOW_SCHEMAS), ("m2", much_later)), sim.model.now())
+        sim.kube.without_metrics = {"m3"}
+        await asyncio.sleep(120)
+        assert warnings(sim.last.view) == (), "no upgrade lies ahead"
+
+        sim.submit(spec(FAR, hosts=hosts, rollout={"approval": "Manual"}))
+        used, silent = warnings((await sim.until(lambda r: bool(warnings(r.view)))).view)
+        assert used.startswith("Kubernetes v1.35 removes flowschemas of flowcontrol.apiserver.k8s.io/v1beta3")
+        assert silent.endswith("no metrics from the API server on m3")
+
+        sim.kube.without_metrics = set()
+        sim.kube.deprecated_requests["m1", later] = sim.model.now()
+        await asyncio.sleep(ASK_AGAIN_SECONDS + 60)
+        both = warnings(sim.last.view)
+        assert [text.split()[3] for text in both] == ["flowschemas", "volumeattributesclasses"]
+
+        sim.submit(spec(FAR, hosts=hosts))
+        report = await sim.until(lambda r: r.view.state.version == NEW and r.view.cluster.reachable)
+        assert warnings(report.view) == both, "the API servers have restarted and forgotten"
+        assert warnings((await sim.settled()).view) == ()
+
+    simulate(spec(OLD, hosts=hosts), scenario)

@@ -1,0 +1,38 @@
+"""What Kubernetes does with the pods and volume attachments of a Node that is out of service."""
+
+from __future__ import annotations
+
+from sealcluster.core.objects import ObjectId
+from sealcluster.core.ports.workload import OUT_OF_SERVICE, Remains
+from simulator.model.kube import ModelNode
+from simulator.model.objects import ObjectApi
+
+ATTACHMENT = ("storage.k8s.io/v1", "VolumeAttachment")
+DETACH_SECONDS = 8.0
+
+
+def add_attached_pod(api: ObjectApi, host: str, name: str) -> None:
+    """Create a pod on this host, and the attachment of its network volume."""
+    api.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {"nodeName": host}})
+    api.apply({"apiVersion": ATTACHMENT[0], "kind": ATTACHMENT[1], "metadata": {"name": name}, "spec": {"nodeName": host}})
+
+
+def held_by(api: ObjectApi, host: str, kind: tuple[str, str]) -> list[ObjectId]:
+    """Return the pods or the attachments of a Node."""
+    return [ObjectId.of(found) for found in api.select(*kind) if found["spec"].get("nodeName") == host]
+
+
+def free(api: ObjectApi, node: ModelNode) -> Remains:
+    """Taint the Node. Its pods go if it is NotReady or its kubelet stops them, and their volumes are detached some seconds later."""
+    model, now = api.model, api.model.now()
+    if all(key != OUT_OF_SERVICE for key, _, _ in node.taints):
+        node.taints = (*node.taints, (OUT_OF_SERVICE, "nodeshutdown", "NoExecute"))
+        model.note(f"node {node.name} is out of service")
+    if not node.ready or model.control_planes.kubelet_reports(model.machine(node.machine), api.kube, now):
+        node.freed_at = node.freed_at or now
+        for pod in held_by(api, node.name, ("v1", "Pod")):
+            api.delete(pod)
+    if node.freed_at and now - node.freed_at >= DETACH_SECONDS and api.kube.driver_detaches:
+        for attachment in held_by(api, node.name, ATTACHMENT):
+            api.delete(attachment)
+    return Remains(len(held_by(api, node.name, ("v1", "Pod"))), len(held_by(api, node.name, ATTACHMENT)))

@@ -1,0 +1,52 @@
+"""How the programs of Kubernetes answer to flags and feature gates. The texts are those of v1.34."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sealcluster.core.flags import parse_flags
+from sealcluster.core.images import version_numbers
+from sealcluster.core.ops import AskPrograms
+from simulator.model import configs
+from simulator.model.execution import Execution, Failed, simulates
+
+DROPPED_GATES = ("DroppedGate", "OtherDroppedGate")
+DROPPED_FLAG = "dropped-flag"
+DROPPED_IN = (1, 35)
+CRASHING_FLAG = "crashing-flag"
+"""With this one, a program ends with an error that does not name it."""
+
+
+def _errors(version: str, flags: dict[str, tuple[str, ...]]) -> Iterator[str]:
+    if version_numbers(version) < DROPPED_IN:
+        return
+    if DROPPED_FLAG in flags:
+        yield f"Error: unknown flag: --{DROPPED_FLAG}"
+    gates = [gate.partition("=")[0] for value in flags.get("feature-gates", ()) for gate in value.split(",")]
+    yield from (f'E run.go:72] "command failed" err="unrecognized feature gate: {gate}"' for gate in gates if gate in DROPPED_GATES)
+
+
+def check_stored_settings(run: Execution, stored: str, version: str) -> None:
+    """It is a violation if a host is upgraded with settings with which its programs do not start."""
+    documents = str(configs.documents(stored.encode()))
+    if version_numbers(version) >= DROPPED_IN and any(name in documents for name in (*DROPPED_GATES, DROPPED_FLAG)):
+        run.model.violate(f"{run.machine.name} is upgraded with settings that {version} refuses")
+        raise Failed(1, "kube-apiserver keeps crashing")
+
+
+@simulates(AskPrograms, seconds=(0.3, 2.0))
+async def ask_programs(run: Execution, op: AskPrograms) -> None:
+    """Each program names only the first thing that it refuses."""
+    await run.spend(1.0)
+    for number, (program, *arguments) in enumerate(op.commands):
+        flags = parse_flags(arguments)
+        error = next(_errors(op.version, flags), "")
+        if program not in ("kubeadm", "kubelet") and f"{program}:{op.version}" not in run.machine.images:
+            error = f"Error: ctr finds no container image of {program}"
+        elif CRASHING_FLAG in flags:
+            error = "panic: runtime error"
+        elif program in ("kubelet", "kube-proxy") and "version" in flags:  # they end before they read feature gates
+            error = ""
+        elif program == "kubelet" and not error:
+            error = f'E run.go:72] "command failed" err="failed to load kubelet config file, path: {flags["config"][-1]}"'
+        run.output += f"{number} {int(bool(error))} {error}\n"
