@@ -38,9 +38,10 @@ from simulator import add_ons, clock, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
-from simulator.model import foreign
+from simulator.model import foreign, lost_nodes
 from simulator.model.images import FLANNEL, NEWER, ROOTFS
 from simulator.model.machine import Machine
+from simulator.model.programs import DROPPED_GATES
 from simulator.scenarios import Outcome, finish
 from simulator.simulation import Simulation, describe
 
@@ -70,6 +71,8 @@ FIRST_WITH_POD_NETWORK = 20000
 """From this seed on, clusters have the built-in pod network, for which Ready waits, and it breaks."""
 FIRST_WITH_ADD_ONS = 40000
 """From this seed on, add-ons are installed, changed, damaged and removed between the other operations."""
+FIRST_WITH_UPGRADE_CHECKS = 80000
+"""From this seed on, an upgrade meets a feature gate that it drops, and a host with pods and volumes is lost."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
 _FOREIGN_KEYS = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}}}
@@ -91,6 +94,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
             names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
         if seed >= FIRST_WITH_ADD_ONS and origin != ["adopt"]:
             names = _with_add_ons(rng, names)
+        for name in UPGRADE_CHECKS if seed >= FIRST_WITH_UPGRADE_CHECKS and origin != ["adopt"] else ():
+            names.insert(rng.randrange(len(names) + 1), name)
         return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
@@ -127,7 +132,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ORIGINS)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | UPGRADE_CHECKS | ORIGINS)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -234,6 +239,9 @@ class Administrator:
         elif problem.remedy.startswith(f"copy {ENCRYPTION_FILE}"):
             keys = max(machine.files.text(ENCRYPTION_FILE) for machine in self._control_plane())
             self._sim.model.machine(problem.host).files.force(ENCRYPTION_FILE, keys.encode())
+        elif DROPPED_GATES[0] in problem.message:
+            self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubeProxy": {}}
+            self._set_version(OLD_VERSION if "set spec.images back" in problem.remedy else NEW_VERSION)
         elif version := _ASKED_VERSION.match(problem.remedy):
             self._set_version(version[1])
         elif problem.reason == Reason.ADOPTION_REFUSED and problem.remedy == "remove the annotation":
@@ -340,6 +348,21 @@ class Administrator:
             self._sim.model.power_off(self._sim.model.machine(name))
             if self._rng.random() < 0.5:
                 self._give_up_lost_hosts()
+
+    async def lose_workloads(self) -> None:
+        """Every host gets a pod with a network volume. Then one is lost."""
+        api = add_ons.api(self._sim)
+        for host in self._spec["hosts"]:
+            lost_nodes.add_attached_pod(api, host["name"], f"attached-{host['name']}")
+        await self.lose_host()
+
+    async def upgrade_with_dropped_gate(self) -> None:
+        """Set a feature gate, then ask for the version that drops it. The same edit may remove the gate, which does not help."""
+        self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubeProxy": {"featureGates": {DROPPED_GATES[0]: True}}}
+        self._apply()
+        if await self.wait(self._rng.choice((5, 240)), until=lambda report: report.ready) and self._rng.random() < 0.5:
+            self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubeProxy": {}}
+        self._set_version(NEW_VERSION)
 
     async def new_recipe(self) -> None:
         """A newer operator starts, which has another recipe of the built-in images."""
@@ -557,6 +580,10 @@ ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "add-on-value": Administrator.change_add_on,
     "deleted-workload": Administrator.delete_workload,
     "removed-add-on": Administrator.remove_add_on,
+}
+UPGRADE_CHECKS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "dropped-gate": Administrator.upgrade_with_dropped_gate,
+    "lost-workloads": Administrator.lose_workloads,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

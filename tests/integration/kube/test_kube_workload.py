@@ -19,6 +19,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ServingRequest
 from sealcluster.core.network_facts import NetworkObjects, UnreadyPod
 from sealcluster.core.ports import PKI, ApiServer
+from sealcluster.core.ports.workload import OUT_OF_SERVICE, Remains
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import (
     CERTIFICATE_REQUESTS,
@@ -30,6 +31,7 @@ from sealcluster.kube.resources import (
     PODS,
     SECRETS,
     SERVICES,
+    VOLUME_ATTACHMENTS,
     Resource,
 )
 from sealcluster.kube.secret_data import decode
@@ -358,3 +360,35 @@ async def test_a_real_api_server_accepts_our_decision(workload: KubeWorkload, cl
     await workload.decide(ServingRequest(kind.lower(), made["metadata"]["resourceVersion"], "w1", frozenset()), approve=approve)
     (condition,) = (await client.get(CERTIFICATE_REQUESTS, kind.lower()))["status"]["conditions"]
     assert (condition["type"], condition["status"]) == (kind, "True")
+
+
+async def test_only_the_named_api_server_tells_its_deprecated_apis(workloads: KubeWorkloads, master: ApiServer, down: ApiServer) -> None:
+    workload = workloads.open("demo", [down, master], "localhost", NO_PKI)
+    await workload.list_objects("v1", "ComponentStatus")  # deprecated, but its removal is not planned
+    assert await workload.deprecated_apis("m1") == frozenset()
+    with pytest.raises(TransientError):
+        await workload.deprecated_apis("m2")
+
+
+async def test_the_pods_of_a_lost_node_go_once_it_is_not_ready(workload: KubeWorkload, client: KubeClient, node: dict[str, Any]) -> None:
+    async def report(status: str) -> None:
+        await client.patch(NODES, "w1", {"status": {"conditions": [{"type": "Ready", "status": status}]}}, subresource="status")
+
+    await eventually(lambda: client.find(ACCOUNTS, "default", "default"), "the default ServiceAccount")
+    for name, on in (("lost-0", "w1"), ("lost-1", "w2")):
+        spec = {"nodeName": on, "terminationGracePeriodSeconds": 3600, "containers": [{"name": "app", "image": "app"}]}
+        await client.create(PODS, {"metadata": {"name": name}, "spec": spec}, "default")
+        attachment = {"attacher": "disks.example", "nodeName": on, "source": {"persistentVolumeName": name}}
+        await client.create(VOLUME_ATTACHMENTS, {"metadata": {"name": name}, "spec": attachment})
+    uid = node["metadata"]["uid"]
+    await report("True")
+    assert (await workload.free_node("w1", "another-uid")).is_empty
+    assert (await workload.facts()).nodes["w1"].taints == ()
+    assert (await workload.free_node("w1", uid)).pods >= 1, "its kubelet still runs, and has to stop them itself"
+    assert await client.find(PODS, "lost-0", "default") is not None
+
+    await report("Unknown")
+    assert await workload.free_node("w1", uid) == Remains(pods=0, attachments=1)
+    assert (await workload.facts()).nodes["w1"].taints == ((OUT_OF_SERVICE, "nodeshutdown", "NoExecute"),)
+    assert await client.find(PODS, "lost-0", "default") is None
+    assert await client.delete(PODS, "lost-1", "default", at_once=True)

@@ -36,3 +36,11 @@ def free(api: ObjectApi, node: ModelNode) -> Remains:
         for attachment in held_by(api, node.name, ATTACHMENT):
             api.delete(attachment)
     return Remains(len(held_by(api, node.name, ("v1", "Pod"))), len(held_by(api, node.name, ATTACHMENT)))
+
+
+def check_deletion(api: ObjectApi, node: ModelNode) -> None:
+    """It is a violation if the Node of a machine that is off goes before its volumes are detached: Kubernetes then waits six minutes."""
+    is_off = node.machine in api.model.machines and not api.model.machine(node.machine).powered
+    was_drained = node.unschedulable  # the model's drain leaves these objects
+    if is_off and not was_drained and not api.kube.former_etcd and api.kube.driver_detaches and held_by(api, node.name, ATTACHMENT):
+        api.model.violate(f"the Node {node.name} is deleted with its volume attachments")

@@ -175,6 +175,7 @@ class ModelWorkload:
         node = kube.nodes.get(name)
         if node is None or node.uid != uid:
             return
+        lost_nodes.check_deletion(self._objects(kube), node)
         del kube.nodes[name]
         self._model.note(f"node {name} deleted")
 

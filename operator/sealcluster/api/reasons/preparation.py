@@ -79,8 +79,8 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.SPEC_VALID,
         TERMINAL,
         "The root file system image has a Kubernetes version that the running cluster cannot change to: an older one to which it has no way back, or one "
-        "several minor versions ahead without images of the versions in between.",
-        "The message names the versions that are missing or possible. Nothing has been changed on the hosts.",
+        "several minor versions ahead without images of the versions in between. Or its programs refuse a flag or a feature gate of the cluster.",
+        "The message names the versions that are missing or possible, or the flags. Nothing has been changed on the hosts.",
     ),
     Reason.IMMUTABLE_FIELD: for_cluster(
         C.SPEC_VALID,

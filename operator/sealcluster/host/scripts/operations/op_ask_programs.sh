@@ -33,7 +33,7 @@ ask() {
 }
 
 listed=$("$bin/kubeadm" config images list --kubernetes-version "$version") || fail "listing the images of $version: kubeadm failed"
-snapshotter=$(crictl info 2>/dev/null | sed -n 's/^ *"snapshotter": "\([^"][^"]*\)".*/\1/p' | head -n 1)
+snapshotter=$(containerd config dump 2>/dev/null | sed -n 's/^ *snapshotter = .\([a-z][a-z0-9_.-]*\).$/\1/p' | head -n 1)
 count=0
 for program in $programs; do
 	ask "$count" "$program" &
