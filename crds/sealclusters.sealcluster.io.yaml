@@ -1388,6 +1388,128 @@ spec:
                         type: boolean
                     type: object
                     default: {}
+                  gates:
+                    items:
+                      description: Objects of the cluster, and what must be true of each of them. A gate that selects nothing,
+                        or cannot be read, is closed.
+                      properties:
+                        apiVersion:
+                          description: API version of the objects, such as longhorn.io/v1beta2.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^([a-z0-9][-a-z0-9.]*/)?v[a-z0-9]+$")
+                            message: must be an API version such as apps/v1 or longhorn.io/v1beta2
+                        kind:
+                          description: Kind of the objects, such as Volume.
+                          maxLength: 63
+                          type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[A-Z][A-Za-z0-9]*$")
+                            message: must be a kind as in a manifest, such as Volume
+                        namespace:
+                          maxLength: 63
+                          type: string
+                          description: 'Namespace of the objects. Default: all namespaces.'
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
+                            message: must consist of lower-case letters, digits and '-', and begin and end with a letter or
+                              digit
+                        name:
+                          maxLength: 253
+                          type: string
+                          description: 'Name of the object. Default: any name.'
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                            message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                              or digit
+                        selector:
+                          maxLength: 256
+                          type: string
+                          description: 'Label selector as for kubectl get -l, such as app=db. Default: any labels.'
+                          x-kubernetes-validations:
+                          - rule: self.matches("^(![A-Za-z0-9][-A-Za-z0-9_./]*|[A-Za-z0-9][-A-Za-z0-9_./]*( ?(==?|!=) ?[-A-Za-z0-9_.]*|
+                              (in|notin) ?\\([-A-Za-z0-9_.]*(, ?[-A-Za-z0-9_.]*)*\\))?)(, ?(![A-Za-z0-9][-A-Za-z0-9_./]*|[A-Za-z0-9][-A-Za-z0-9_./]*(
+                              ?(==?|!=) ?[-A-Za-z0-9_.]*| (in|notin) ?\\([-A-Za-z0-9_.]*(, ?[-A-Za-z0-9_.]*)*\\))?))*$")
+                            message: must be a label selector as for kubectl get -l, such as app=db,tier!=test
+                        condition:
+                          maxLength: 128
+                          type: string
+                          description: Type of an entry in status.conditions that must be True, such as Ready.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[A-Za-z][-A-Za-z0-9_./]*$")
+                            message: must be the type of a condition, such as Ready
+                        field:
+                          maxLength: 128
+                          type: string
+                          description: Field that must have one of values, or the value of equalsField, such as status.robustness.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[A-Za-z_][-A-Za-z0-9_]*(\\.[-A-Za-z0-9_]+)*$")
+                            message: must be names of fields with dots between them, such as status.phase; JSONPath and lists
+                              are not supported
+                        values:
+                          items:
+                            maxLength: 128
+                            type: string
+                          maxItems: 16
+                          minItems: 1
+                          type: array
+                          description: Values that field may have. Write numbers, true and false in quotes.
+                        equalsField:
+                          maxLength: 128
+                          type: string
+                          description: Another field of the same object whose value field must have, such as spec.replicas.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[A-Za-z_][-A-Za-z0-9_]*(\\.[-A-Za-z0-9_]+)*$")
+                            message: must be names of fields with dots between them, such as status.phase; JSONPath and lists
+                              are not supported
+                        heartbeat:
+                          maxLength: 128
+                          type: string
+                          description: Field that the object's controller changes with each check of its health, such as status.ceph.lastChecked.
+                            The gate opens only after it has changed.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[A-Za-z_][-A-Za-z0-9_]*(\\.[-A-Za-z0-9_]+)*$")
+                            message: must be names of fields with dots between them, such as status.phase; JSONPath and lists
+                              are not supported
+                        settle:
+                          default: 1m
+                          description: 'How long the objects must stay healthy after the last host is back, at most 30m. It
+                            must be longer than their controller takes to notice a loss. Numbers with units, such as 1m30s:
+                            m (minutes) or s. Default: 1m.'
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                            message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s,
+                              more than zero'
+                      required:
+                      - apiVersion
+                      - kind
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'must say what is true of healthy objects: set condition, field or both'
+                        rule: has(self.condition) || has(self.field)
+                      - fieldPath: .field
+                        message: must be set together with either values or equalsField
+                        rule: 'has(self.field) ? has(self.values) != has(self.equalsField) : !has(self.values) && !has(self.equalsField)'
+                      - fieldPath: .kind
+                        message: must not be Secret, because the status shows what a gate finds
+                        rule: self.kind != 'Secret'
+                    maxItems: 16
+                    type: array
+                    description: Objects of the cluster that must be healthy before the next host is drained for an update,
+                      a reboot, its maintenance or its removal, such as the volumes of a replicated storage. With gates, these
+                      hosts go one at a time. Repairs and renewals of certificates do not wait.
+                  localVolumes:
+                    description: 'What happens before a host is removed, renamed or given another role while claims have their
+                      data only there. Acknowledge: it waits for an annotation that names the host; the status has the command.
+                      Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in those that were created
+                      before this field existed.'
+                    enum:
+                    - Acknowledge
+                    - Warn
+                    type: string
                   windows:
                     description: 'Times in which the update of a host may begin, whatever the update consists of. An update
                       that has begun is finished. Default: at any time.'
@@ -1801,7 +1923,7 @@ spec:
                         blockedBy:
                           maxLength: 256
                           type: string
-                          description: Pods and disruption budgets that would block a drain, if it began now.
+                          description: Gates, pods and disruption budgets that would block a drain, if it began now.
                       required:
                       - phase
                       - what

@@ -17,6 +17,7 @@ from typing import Any
 from unittest import mock
 
 from sealcluster.api import (
+    ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
     APPROVE_ANNOTATION,
     RESTORE_ANNOTATION,
@@ -38,7 +39,7 @@ from simulator import add_ons, clock, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
-from simulator.model import foreign
+from simulator.model import foreign, volumes
 from simulator.model.images import FLANNEL, NEWER, ROOTFS
 from simulator.model.machine import Machine
 from simulator.scenarios import Outcome, finish
@@ -70,10 +71,14 @@ FIRST_WITH_POD_NETWORK = 20000
 """From this seed on, clusters have the built-in pod network, for which Ready waits, and it breaks."""
 FIRST_WITH_ADD_ONS = 40000
 """From this seed on, add-ons are installed, changed, damaged and removed between the other operations."""
+FIRST_WITH_STORAGE = 70000
+"""From this seed on, clusters have more hosts, and replicated storage with a gate. Some hosts get local volumes."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
 _FOREIGN_KEYS = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}}}
-_ASKED = re.compile(rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION}|{APPROVE_ANNOTATION})=([^\s;]+)")
+_ASKED = re.compile(
+    rf"({RETIRE_AUTHORITIES_ANNOTATION}|{TAKE_OVER_ANNOTATION}|{APPROVE_ANNOTATION}|{ACKNOWLEDGE_DATA_ANNOTATION})=([^\s;]+)"
+)
 _ASKED_AFTER_LOSS = re.compile(rf"({ACKNOWLEDGE_LOST_ANNOTATION}|{RESTORE_ANNOTATION})=([^\s;]+)")
 _ASKED_VERSION = re.compile(r"set spec.images to an image of (v[\d.]*\d)")
 
@@ -91,6 +96,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
             names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
         if seed >= FIRST_WITH_ADD_ONS and origin != ["adopt"]:
             names = _with_add_ons(rng, names)
+        if seed >= FIRST_WITH_STORAGE and origin != ["adopt"]:
+            size, names = rng.choice(((1, 2), (1, 2), (1, 3), (3, 1))), _with_storage(rng, names)
         return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
@@ -110,6 +117,14 @@ def _with_add_ons(rng: random.Random, names: list[str]) -> list[str]:
     return mixed
 
 
+def _with_storage(rng: random.Random, names: list[str]) -> list[str]:
+    """Return these operations after the installation of the storage, with some in between that drain hosts."""
+    mixed = list(names)
+    for name in (rng.choice(("upgrade", "task")), *rng.choices(("task", "local-volume", "remove-host", "maintenance"), k=2)):
+        mixed.insert(rng.randrange(len(mixed) + 1), name)
+    return ["storage", *mixed]
+
+
 def run(seed: int) -> tuple[Outcome, Counter[str]]:
     """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. Also counts its operations."""
     size, names = drawn(seed)
@@ -127,7 +142,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ORIGINS)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | STORAGE | ORIGINS)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -195,7 +210,7 @@ class Administrator:
         for host in self._spec["hosts"]:
             host["maintenance"] = False
         self._give_up_lost_hosts()
-        for _ in range(round(PATIENCE / 30)):
+        for _ in range(round(PATIENCE * (1 if self._checks.storage is None else 2) / 30)):
             if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
                 self._checks.add_ons()
                 return "Ready"
@@ -312,7 +327,7 @@ class Administrator:
 
     async def require_approval(self) -> None:
         """From now on, updates wait for a person, who does not look before the end."""
-        self._spec["rollout"] = {"approval": "Manual"}
+        self._spec["rollout"]["approval"] = "Manual"
         await self._rng.choice((self.upgrade, self.change_setting))()
 
     async def add_host(self) -> None:
@@ -515,6 +530,26 @@ class Administrator:
         self._rng.choice(self._add_ons())["mode"] = "Remove"
         self._apply()
 
+    async def install_storage(self) -> None:
+        """Install replicated storage, and set the gate for it. Two hosts may be unavailable, if it were not for the gate."""
+        storage = volumes.ReplicatedStorage(self._sim, copy_seconds=self._rng.choice((30, 120, 240)), lag=self._rng.choice((0, 20, 40)))
+        self._checks.storage, storage.lost = storage, self._lost
+        self._spec["rollout"] |= {"gates": [volumes.GATE], "maxUnavailable": self._rng.choice((1, 2))}
+        self._apply()
+
+    async def run_task(self) -> None:
+        """Ask for a new task on the operating system of every host."""
+        name = f"task-{self._new_value()}"
+        self._sim.management.set("ConfigMap", name, {"script": f"echo {name}"})
+        self._spec["rollout"]["task"] = {"configMapKeyRef": {"name": name, "key": "script"}}
+        self._apply()
+
+    async def claim_volume(self) -> None:
+        """An application gets a local volume on each host."""
+        for host in self._spec["hosts"]:
+            volumes.add_local_volume(add_ons.api(self._sim), host["name"], f"data-{host['name']}", pod=f"db-{host['name']}")
+        await self.wait(20)
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -557,6 +592,11 @@ ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "add-on-value": Administrator.change_add_on,
     "deleted-workload": Administrator.delete_workload,
     "removed-add-on": Administrator.remove_add_on,
+}
+STORAGE: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "storage": Administrator.install_storage,
+    "task": Administrator.run_task,
+    "local-volume": Administrator.claim_volume,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

@@ -14,6 +14,7 @@ from simulator.model import certificate_texts
 from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
 from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, Machine
+from simulator.model.volumes import ReplicatedStorage
 from simulator.simulation import Simulation
 
 _keys = lru_cache(maxsize=64)(encryption_keys)
@@ -33,6 +34,7 @@ class Checks:
         self._used_keys: set[str] = set()
         self._newest_backup = 0.0
         self._authorities: set[str] = set()
+        self.storage: ReplicatedStorage | None = None
         self.rotations = 0
         """How often a person has asked for new certificate authorities."""
 
@@ -50,6 +52,8 @@ class Checks:
         kube = self._sim.model.kube_of(self._sim.state_id())
         if kube is None:
             return
+        if self.storage is not None:
+            self.storage.tick()
         members = self._members(kube)
         servers = [m for m in members if self._sim.model.control_planes.api_up(m, kube, self._sim.model.now())]
         self._record(self._second_etcd(servers))

@@ -24,6 +24,10 @@ ACKNOWLEDGE_LOST_ANNOTATION = f"{GROUP}/acknowledge-lost"
 """`<host>=<machine-id>`: this host is permanently lost and may be released without being cleaned. Separate several with commas. Each releases
 its host once; for a machine that has joined again, append `@` and any text."""
 
+ACKNOWLEDGE_DATA_ANNOTATION = f"{GROUP}/acknowledge-data"
+"""`<host>`: this host may leave although claims have their data only there. Separate several with commas. Each lets one removal begin; for a later
+host with the same name, append `@` and any text."""
+
 SNAPSHOT_ANNOTATION = f"{GROUP}/snapshot"
 """A new value makes every control-plane host take a snapshot of etcd now."""
 

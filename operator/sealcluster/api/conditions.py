@@ -136,6 +136,9 @@ class Reason(StrEnum):
     TASK_FAILED = "TaskFailed"
     REBOOT_FAILED = "RebootFailed"
     DRAIN_BLOCKED = "DrainBlocked"
+    GATE_CLOSED = "GateClosed"
+    DATA_NEEDS_ACKNOWLEDGEMENT = "DataNeedsAcknowledgement"
+    DATA_IN_THE_WAY = "DataInTheWay"
     ENDPOINT_UNREACHABLE = "EndpointUnreachable"
 
     # NetworkHealthy

@@ -3,6 +3,7 @@
 from sealcluster.api.base import ApiModel
 from sealcluster.api.cluster import (
     ACCEPT_ANNOTATION,
+    ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
     API_VERSION,
     APPROVE_ANNOTATION,
@@ -24,10 +25,11 @@ from sealcluster.api.cluster import (
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.etcd import AddressingStyle, Backup, Etcd, Snapshots
 from sealcluster.api.field_errors import FieldError, InvalidSealCluster
+from sealcluster.api.gates import Gate
 from sealcluster.api.hosts import Host, Taint, TaintEffect
 from sealcluster.api.images import ApplicationMode, ChartSettings, ClusterImage, ConfigFile, ConfigSource, ConfigStrategy
 from sealcluster.api.kubeadm import KubeadmDocuments
-from sealcluster.api.lifecycle import Approval, Certificates, DeletionPolicy, Drain, Reboot, Rollout, Task, Window
+from sealcluster.api.lifecycle import Approval, Certificates, DeletionPolicy, Drain, LocalVolumePolicy, Reboot, Rollout, Task, Window
 from sealcluster.api.network import Distribution, Endpoint, LoadBalancer, Network, ProxyMode, Registry
 from sealcluster.api.parsing import parse
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature, Scope
@@ -73,6 +75,7 @@ from sealcluster.api.validation.spec import validate
 
 __all__ = [
     "ACCEPT_ANNOTATION",
+    "ACKNOWLEDGE_DATA_ANNOTATION",
     "ACKNOWLEDGE_LOST_ANNOTATION",
     "API_VERSION",
     "APPROVE_ANNOTATION",
@@ -119,6 +122,7 @@ __all__ = [
     "Etcd",
     "Failure",
     "FieldError",
+    "Gate",
     "Host",
     "HostKeyPolicy",
     "HostKeys",
@@ -128,6 +132,7 @@ __all__ = [
     "KeyRef",
     "KubeadmDocuments",
     "LoadBalancer",
+    "LocalVolumePolicy",
     "Metadata",
     "Nature",
     "Network",

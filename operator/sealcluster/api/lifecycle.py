@@ -7,6 +7,7 @@ from typing import Annotated
 from pydantic import AfterValidator, Field, Strict
 
 from sealcluster.api.base import ApiModel, Immutable, ScalarRule
+from sealcluster.api.gates import Gate
 from sealcluster.api.messages import matching
 from sealcluster.api.references import KeyRef
 from sealcluster.api.scalars import MAX_HOSTS, Duration, Flag
@@ -113,6 +114,13 @@ class Approval(StrEnum):
     MANUAL = "Manual"
 
 
+class LocalVolumePolicy(StrEnum):
+    """What happens before a host leaves that has the only copy of a volume."""
+
+    ACKNOWLEDGE = "Acknowledge"
+    WARN = "Warn"
+
+
 _MAX_UNAVAILABLE_MESSAGE = "must be a number from 1 to 2000 or a percentage from 1% to 100%"
 
 
@@ -140,6 +148,15 @@ class Rollout(ApiModel):
 
     drain: Drain = Drain()
     """How Nodes are drained."""
+
+    gates: Annotated[tuple[Gate, ...], Field(max_length=16)] | None = None
+    """Objects of the cluster that must be healthy before the next host is drained for an update, a reboot, its maintenance or its removal, such as
+    the volumes of a replicated storage. With gates, these hosts go one at a time. Repairs and renewals of certificates do not wait."""
+
+    local_volumes: LocalVolumePolicy | None = None
+    """What happens before a host is removed, renamed or given another role while claims have their data only there. Acknowledge: it waits for an
+    annotation that names the host; the status has the command. Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in
+    those that were created before this field existed."""
 
     windows: Annotated[tuple[Window, ...], Field(max_length=16)] = ()
     """Times in which the update of a host may begin, whatever the update consists of. An update that has begun is finished. Default: at any time."""

@@ -232,7 +232,7 @@ class PlanStep(StatusModel):
     """What must happen first. Absent if it can run now."""
 
     blocked_by: Short | None = None
-    """Pods and disruption budgets that would block a drain, if it began now."""
+    """Gates, pods and disruption budgets that would block a drain, if it began now."""
 
 
 class PlanStatus(StatusModel):

@@ -173,6 +173,14 @@ class ClusterOptions:
     ] = "oci-archive"
 
 
+AcknowledgeData = Annotated[
+    list[str] | None,
+    typer.Option(
+        metavar="HOST", help="Let this host leave although claims have their data only there. The data stay on its disk. Repeatable."
+    ),
+]
+
+
 @dataclass(frozen=True)
 class WaitOptions:
     """What a command waits for, and how long."""

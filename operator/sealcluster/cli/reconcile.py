@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import typer
 
-from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
+from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
@@ -24,6 +24,7 @@ from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
@@ -43,9 +44,19 @@ LAST_LINES = 20
 
 
 def apply_request(
-    context: Context, command: str, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None] = lambda: None
+    context: Context,
+    command: str,
+    request: Request,
+    wait: WaitOptions,
+    output: Format,
+    stored: Callable[[], None] = lambda: None,
+    *,
+    acknowledged: Sequence[str] = (),
 ) -> None:
-    """Brings the cluster to the requested state, then exits with a code that tells the result. Calls `stored` once the request is on record."""
+    """Brings the cluster to the requested state, then exits with a code that tells the result. Calls `stored` once the request is on record.
+
+    `acknowledged`: hosts that may leave with their data.
+    """
     records = Records(context.common.root, request.cluster.name)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
@@ -55,6 +66,8 @@ def apply_request(
         validate_request(context, records, before, request.cluster)
         _check_lost_hosts(context, records, request.cluster, wait)
         cluster = _store(context, records, before, request)
+        if acknowledged:
+            cluster = _with_acknowledged_data(context, records, cluster, acknowledged)
         if command == "retry":
             cluster = annotated(cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))})
         if command not in ("run", "retry"):  # a manifest has declared all of it
@@ -166,6 +179,18 @@ def _check_lost_hosts(context: Context, records: Records, cluster: SealCluster, 
         refuse_ineffective(name, machine, host.entry.machine_id if host.entry else "", stays=stays)
         if host.entry is None:
             print_message(f"--acknowledge-lost {name}: {cluster.name} has no such host, or has released it already")
+
+
+def _with_acknowledged_data(context: Context, records: Records, cluster: SealCluster, options: Sequence[str]) -> SealCluster:
+    """Returns the SealCluster with the annotation for these hosts. An option is always meant now, also if an earlier host had the same name."""
+    state = context.environment.run(records.management.load_state())[0]
+    values = [cluster.metadata.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION, "")]
+    for name in (text.partition("@")[0].strip() for option in options for text in option.split(",")):
+        if state is not None and name in state.inventory:
+            values.append(unused_value(state, ACKNOWLEDGE_DATA_ANNOTATION, name))
+        else:
+            print_message(f"--acknowledge-data {name}: {cluster.name} has no such host, or has released it already")
+    return annotated(cluster, {ACKNOWLEDGE_DATA_ANNOTATION: ",".join(filter(None, values))})
 
 
 def _store(context: Context, records: Records, before: SealCluster | None, request: Request) -> SealCluster:

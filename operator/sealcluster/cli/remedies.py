@@ -46,6 +46,10 @@ PHRASES = (
         re.compile(r"kubectl annotate sealcluster (\S+) sealcluster\.io/acknowledge-lost=(\S+)( -n \S+ --overwrite)?"),
         r"sealcluster retry \1 --acknowledge-lost \2",
     ),
+    (
+        re.compile(r"kubectl annotate sealcluster (\S+) -n \S+ --overwrite sealcluster\.io/acknowledge-data=([^\s;]+)"),
+        r"sealcluster retry \1 --acknowledge-data \2",
+    ),
     (re.compile(r"the annotation sealcluster\.io/acknowledge-lost: "), "--acknowledge-lost "),
     (
         re.compile(r"kubectl annotate sealcluster \S+ -n \S+ --overwrite (sealcluster\.io/approve)=(\S+)"),

@@ -11,6 +11,7 @@ from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts
+from sealcluster.core.gates import GateVerdict
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
@@ -84,6 +85,8 @@ class ObservedCluster:
     """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
     cluster: ClusterFacts = field(default_factory=ClusterFacts)
     network: NetworkVerdict = field(default_factory=NetworkVerdict)
+    gates: GateVerdict | None = None
+    """None unless an action waits for `spec.rollout.gates`, and they were read since."""
     retried_at: float | None = None
     """When a person asked to retry, by the wall clock; None once the pod network's objects were found in place since."""
     pki: PKI | None = field(default=None, repr=False)

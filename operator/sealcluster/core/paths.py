@@ -20,6 +20,13 @@ API_SERVER_MANIFEST = "kube-apiserver.yaml"
 ETCD_MANIFEST = "etcd.yaml"
 """The directory of static pods, and two of its files."""
 
+CLEANED = (
+    *("/etc/kubernetes", "/etc/cni", "/var/lib/cni", "/var/lib/etcd", "/var/lib/kubelet", "/var/lib/calico", "/var/lib/kube-proxy"),
+    *("/var/log/pods", "/var/log/containers", "/var/log/kubernetes", "/var/log/calico", "/run/flannel", "/run/calico", "/run/cilium"),
+    *("/var/lib/containerd", "/run/containerd", "/var/lib/registry", "/var/lib/sealcluster", "/opt/cni/bin"),
+)
+"""Directories that the cleaning of a host empties, besides `cluster_dir`."""
+
 
 def cluster_dir(cluster: str) -> str:
     """Directory of one cluster below sealos' data root."""

@@ -62,6 +62,8 @@ class Action:
     """True if a certificate would expire without it, so that it does not wait for other hosts to recover."""
     drains: bool = False
     """True if it drains its host. What would block that is observed beforehand."""
+    gated: bool = False
+    """True if it takes its host out of service and repairs nothing, so that it waits for `spec.rollout.gates`."""
     watch: tuple[str, ...] = ()
     """Hosts to observe while it waits, because what it waits for happens there without an action of ours."""
     job: str = ""

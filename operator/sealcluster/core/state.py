@@ -257,6 +257,8 @@ class StateRecord(Record):
     safeguards: bool = False
     """True if control-plane hosts take a first snapshot at once, and get `rules.safeguards` from commands. Recorded like `hardened`. Other
     clusters get it with `sealcluster snapshots --schedule`."""
+    guards_volumes: bool = False
+    """True if `spec.rollout.localVolumes` is Acknowledge by default. Recorded like `hardened`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False

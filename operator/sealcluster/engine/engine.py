@@ -35,6 +35,7 @@ from sealcluster.engine.scheduler import Scheduler
 from sealcluster.engine.state_store import StateStore, with_accepted
 from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.pull_images import pull_action
+from sealcluster.rules.gates import waits_at_gates
 from sealcluster.rules.what_ran import spec_that_ran
 from sealcluster.status.report import Report, all_problems, make_report
 
@@ -127,8 +128,10 @@ class Engine:
             pass
         if backups and self._observer.backup_store.due(self._observer.desired):
             await self._observer.observe_backups()
-        self._observer.to_drain = _drains(self._planner.plans(self._observer.view({})))
-        if self._observer.to_drain:
+        plans = self._planner.plans(self._observer.view({}))
+        self._observer.to_drain = _drains(plans)
+        self._watch_gates(needed=any(action.gated for plan in plans.values() for action in plan.actions))
+        if self._observer.to_drain or self._observer.gates.watching:
             await self._observer.observe_cluster()
         view = self._observer.view({})
         return make_report(view, self._planner.phases, _without_housekeeping(self._plans(view)), {}, {})
@@ -227,6 +230,7 @@ class Engine:
         self._pace.count(self, len(view.hosts))
         self._scheduler.cancel(forbidden(view, self._planner.phases))
         self._observer.to_drain = _drains(plans)
+        self._watch_gates(needed=waits_at_gates(plans) and not view.spec.paused)
         self._scheduler.cancel_obsolete(view, plans)
         self._scheduler.start(view, plans)
         plans = _without_housekeeping(plans)
@@ -247,6 +251,10 @@ class Engine:
         while self._holds(report, running):
             await self._wait(view, plans, report, 0.0)
         return report
+
+    def _watch_gates(self, *, needed: bool) -> None:
+        """Begin or end the looks at the gates. They end as soon as a host goes through, so that none counts for the next host."""
+        self._observer.gates.follow((self._observer.desired.spec.rollout.gates or ()) if needed else ())
 
     def _holds(self, report: Report, running: Mapping[str, Action]) -> bool:
         """True if another pass would decide and report what this one did. `running`: the actions at its end."""

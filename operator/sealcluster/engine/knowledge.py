@@ -22,6 +22,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
+from sealcluster.engine.gate_monitor import GateMonitor
 from sealcluster.engine.network_monitor import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
@@ -57,6 +58,7 @@ class Knowledge:
     began: float = field(default_factory=monotonic)
     """Monotonic time at which this operator began to observe the cluster."""
     network: NetworkMonitor = field(default_factory=NetworkMonitor)
+    gates: GateMonitor = field(default_factory=GateMonitor)
     api_observed: bool = False
     """True once `cluster` is the result of an observation."""
     retried_at: float | None = None
@@ -159,6 +161,7 @@ class Knowledge:
             destinations=dict(self.destinations),
             cluster=self.cluster,
             network=self.network_verdict() if names is None else NetworkVerdict(),
+            gates=self.gates.verdict,
             retried_at=self.retried_at,
             pki=self.pki,
             registry_password=self.pki.registry_password if self.pki else "",
@@ -190,7 +193,7 @@ def still_observed(known: Knowledge, view: ClusterView) -> bool:
     now = known.state, known.cluster, known.pki, known.problems, known.images
     if known.failures or now != (view.state, view.cluster, view.pki, view.problems, view.images):
         return False
-    if known.network_verdict() != view.network:
+    if known.network_verdict() != view.network or known.gates.verdict != view.gates:
         return False
     return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in known.observations.items())
 

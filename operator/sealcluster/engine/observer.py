@@ -248,6 +248,8 @@ class Observer(Knowledge):
             self._finished, self.cluster, self.api_observed = number, facts, True
             for name, observation in self.observations.items():
                 observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
+            if self.gates.watching and self.pki is not None:
+                await self.gates.observe(self.workload(), facts)
             await self._observe_network_objects()
 
     async def _observe_network_objects(self) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
@@ -12,6 +13,8 @@ from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
 
 DEADLINE = 600.0
 """Seconds without progress."""
+GATE_DEADLINE = 3600.0
+"""The same while objects hold a gate. Storage may copy for long without a change that its objects show."""
 
 
 class ProgressDeadline:
@@ -37,14 +40,15 @@ class ProgressDeadline:
         plan = frozenset((a.key, a.waiting_for) for plan in plans.values() for a in plan.actions)
         if plan != self._plan or self._progressing(view, running):
             self._plan, self._progress_at = plan, view.monotonic
-        if view.monotonic - self._progress_at < DEADLINE:
+        deadline = DEADLINE if view.gates is None or view.gates.mistake else GATE_DEADLINE
+        if view.monotonic - self._progress_at < deadline:
             return ()
         cycle = cycle_of_waits(plans, running)
         if cycle and not any(problem.terminal for problem in problems):
             return (_deadlock(cycle),)
         waiting = [a for plan in plans.values() for a in plan.actions if a.waiting_for and not _explained(a, problems)]
-        first = [a for a in waiting if a.watch] or waiting
-        return tuple(_problem(a, phases[a.phase]) for a in first if a.phase == first[0].phase)
+        first = [a for a in waiting if isinstance(a.waiting_for, GateWait)] or [a for a in waiting if a.watch] or waiting
+        return tuple(_problem(a, phases[a.phase], deadline) for a in first if a.phase == first[0].phase)
 
     @staticmethod
     def _progressing(view: ClusterView, running: Mapping[str, Action]) -> bool:
@@ -67,11 +71,12 @@ def _deadlock(cycle: tuple[Action, ...]) -> Problem:
     return Problem(Reason.WAIT_TIMED_OUT, text, phase=cycle[0].phase, remedy=remedy, cluster=True)
 
 
-def _problem(action: Action, phase: Phase) -> Problem:
+def _problem(action: Action, phase: Phase, deadline: float) -> Problem:
+    reason = phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT
     where = f" on {action.host}" if action.host else ""
     return Problem(
-        phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT,
-        f"{action.title}{where}: waiting for {action.waiting_for}, for more than {DEADLINE / 60:.0f} minutes",
+        Reason.GATE_CLOSED if isinstance(action.waiting_for, GateWait) else reason,
+        f"{action.title}{where}: waiting for {action.waiting_for}, for more than {deadline / 60:.0f} minutes",
         host=action.host,
         phase=action.phase,
         cluster=not action.host,

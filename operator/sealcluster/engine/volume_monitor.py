@@ -40,7 +40,8 @@ class VolumeMonitor:
     async def observe(self, cluster: ClusterFacts) -> ByHost:
         """Return the volumes of each host in question. If they cannot be read, no host has an entry."""
         leaving = self._leaving()
-        hosts = leaving | set(self._known.to_drain)
+        updating = (name for name, entry in self._known.state.inventory.items() if entry.drained_for_update)
+        hosts = leaving.union(self._known.to_drain, updating)
         is_due = monotonic() - self._read_at >= (REMOVAL_SECONDS if leaving else DRAIN_SECONDS)
         if hosts and (is_due or not hosts <= self._found.keys()):
             self._read_at = monotonic()

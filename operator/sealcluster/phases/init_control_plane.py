@@ -140,6 +140,7 @@ class InitControlPlane(Phase):
                     balanced=True,
                     redundant=view.redundant,
                     safeguards=True,
+                    guards_volumes=state.guards_volumes or not state.rebuild,
                 )
 
             view = replace(view, state=await context.executor.update_state(count))

@@ -43,6 +43,7 @@ from sealcluster.rules.host_removal import (
     released,
 )
 from sealcluster.rules.init_control_plane import init_digest
+from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, with_acknowledgement_served
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import Guard, no_longer_used, reason_to_stay, replacement_joined
 
@@ -116,6 +117,7 @@ class RemoveHosts(Phase):
                     waiting_for,
                     step.waiting_on,
                     subject=host.name if step.kind is REMOVE_MEMBER else "",
+                    gated=step.kind in (CORDON, DRAIN),
                     watch=(host.name,),
                     job=CLEAN_JOB if step.kind is CLEAN else "",
                 )
@@ -189,7 +191,7 @@ class RemoveHosts(Phase):
             if refusal:
                 return Step(problem=self._quorum_at_risk(view, host, refusal))
         if not gone and ours(view, host):
-            return self._next_reachable(view, host, has_member=member is not None)
+            return self._held_by_data(view, host) or self._next_reachable(view, host, has_member=member is not None)
         if not host.entry.leaving:
             return Step(BEGIN)
         if member is not None and view.initialized:
@@ -199,6 +201,16 @@ class RemoveHosts(Phase):
         problem = None if gone else not_clean(view, host, self.name)
         job = "" if gone else running_job(host)
         return Step(RELEASE, waits.for_time(f"its job {job} to end") if job else "", problem=problem)
+
+    def _held_by_data(self, view: ClusterView, host: HostView) -> Step | None:
+        """Return the step of a host whose volumes keep it from going on; None if they do not."""
+        assert host.entry is not None
+        if view.initialized and host.name not in view.cluster.local_volumes:
+            return Step(CLEAN if host.entry.leaving else BEGIN, waits.for_time("a look at its PersistentVolumes"))
+        problem = data_in_the_way(view, host, self.name)
+        if problem is None and not host.entry.leaving:
+            problem = missing_acknowledgement(view, host, self.name)
+        return None if problem is None else Step(problem=problem)
 
     def _next_reachable(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
         """The host answers and is ours."""
@@ -262,7 +274,7 @@ class RemoveHosts(Phase):
         host = view.hosts[action.subject or action.host]
         executor = context.executor
         if action.type in (BEGIN, REJOIN):
-            await executor.update_state(lambda s: _mark_leaving(s, host.name))
+            await executor.update_state(lambda s: _mark_leaving(with_acknowledgement_served(view, s, host.name), host.name))
         elif action.type is CORDON:
             await executor.workload.set_unschedulable(host.name, value=True)
         elif action.type is DRAIN:

@@ -50,7 +50,8 @@ from sealcluster.rules.kubernetes_versions import (
     upgrade_interrupted,
     versions_ahead,
 )
-from sealcluster.rules.names import CONTROL_PLANE_TAINTS, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.local_volumes import keeps_its_pods
+from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
@@ -70,6 +71,7 @@ from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_
 from sealcluster.rules.what_ran import must_return
 
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
+UNDRAINED = ActionType("drain", "begin the update without a drain: its pods stay and may restart", Stops.PODS)
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD)
 UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD)
 PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD)
@@ -156,7 +158,8 @@ class Rollout(Phase):
                 kind = UPGRADE_CONTROL_PLANE
                 yield Action(self.name, kind, host.name, why, waiting_for, subject=image.version, job=UPGRADE_JOB)
             elif needs_drain(view, host):
-                yield Action(self.name, DRAIN, host.name, why, waiting_for, drains=True)
+                kind = UNDRAINED if keeps_its_pods(view, host) else DRAIN
+                yield Action(self.name, kind, host.name, why, waiting_for, drains=True, gated=True)
             else:
                 yield Action(self.name, CONFIGURE, host.name, why, waiting_for, job=SETTINGS_JOB)
 
@@ -280,10 +283,10 @@ class Rollout(Phase):
             await prepare(context, view, host)
         if action.disruptive:
             await _record_working_network(context, view)
-        if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
+        if action.type in (DRAIN, UNDRAINED, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
             # This release's service may differ. Its restart can move the address, so it waits for a person's update.
             await executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
-        if action.type is DRAIN:
+        if action.drains:
             await self._drain(context, view, host, action)
         elif action.type is UPGRADE:
             await upgrade(context, view, host)
@@ -303,7 +306,7 @@ class Rollout(Phase):
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
         """Drain the Node, then allow the other phases to replace the host's images."""
         executor = context.executor
-        if _others_can_work(view, host):
+        if action.type is DRAIN:
             await executor.workload.set_unschedulable(host.name, value=True)
             await drain(context, view, host, action)
         boot_id = host.facts.boot_id if host.facts is not None else ""
@@ -387,13 +390,6 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
         return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
     return not_rebooted(view, host)
-
-
-def _others_can_work(view: ClusterView, host: HostView) -> bool:
-    """True if there is another node for pods, even one that takes none at the moment: disruption budgets then decide. A lone node keeps its pods: they
-    would only wait."""
-    others = [n for n in view.cluster.nodes.values() if n.name != host.name]
-    return any(not any(key in CONTROL_PLANE_TAINTS for key, _, _ in node.taints) for node in others)
 
 
 def _next_script(view: ClusterView, host: HostView) -> str:

@@ -10,6 +10,7 @@ from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import waits
 from sealcluster.rules.conversion import reset_refused, undo_refused
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
+from sealcluster.rules.local_volumes import data_in_the_way
 from sealcluster.rules.names import running_job
 
 CLEAN = ActionType("clean", "clean the host", Stops.CLUSTER)
@@ -31,6 +32,8 @@ class Teardown(Phase):
             return PhasePlan(problems=(reset_refused(self.name),), total=len(view.hosts))
         if view.adopted and view.state.restore.running:
             return PhasePlan(problems=(undo_refused(self.name),), total=len(view.hosts))
+        if in_the_way := self._data_in_the_way(view):
+            return PhasePlan(problems=in_the_way, total=len(view.hosts))
         actions: list[Action] = []
         problems: list[Problem] = []
         hosts = [h for h in view.hosts.values() if h.entry is not None]
@@ -48,6 +51,11 @@ class Teardown(Phase):
                 else:
                     actions.append(self._action(view, host, workers_left))
         return PhasePlan(tuple(actions), tuple(problems), done=len(view.hosts) - len(hosts), total=len(view.hosts))
+
+    def _data_in_the_way(self, view: ClusterView) -> tuple[Problem, ...]:
+        """Return the volumes that cleaning would delete. They hold up all hosts, because people need the cluster to get at them."""
+        cleaned = () if view.adopted else (host for host in view.hosts.values() if ours(view, host))
+        return tuple(problem for host in cleaned if (problem := data_in_the_way(view, host, self.name)))
 
     def _action(self, view: ClusterView, host: HostView, workers_left: list[str]) -> Action:
         if ours(view, host):

@@ -21,6 +21,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
+from sealcluster.rules.gates import reason_to_await_gates
 from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
@@ -60,11 +61,15 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan], acts: Callable[[str
     `acts` tells by its name whether the actions of a phase can start at all. Those that cannot take nobody's turn.
     """
     starting: list[Action] = []
+    through_gates: list[Action] = []
     admitted = {}
     for name, plan in plans.items():
         actions = []
         for planned in plan.actions:
             action = _held_back(view, planned, starting)
+            if action.gated and not action.waiting_for and action.key not in view.running_keys:
+                action = replace(action, waiting_for=reason_to_await_gates(view, action, through_gates))
+                through_gates += [action] if acts(name) and not action.waiting_for else []
             if _takes_the_turn(view, action) and acts(name) and not action.waiting_for and not backing_off(view, action):
                 starting.append(action)
             actions.append(action)

@@ -247,7 +247,9 @@ def update_order(view: ClusterView, host: HostView) -> tuple[bool, bool, tuple[i
 def _drained(view: ClusterView, host: HostView) -> bool:
     """True if the host is or is being drained for an update, although it could take pods."""
     node = view.node(host)
-    if node is None or not node.ready or (host.entry is not None and host.entry.drained == MAINTENANCE):
+    # A host that is back from maintenance stays drained until its update, unless the gates of other hosts may need its pods.
+    stays_drained = host.entry is not None and host.entry.drained == MAINTENANCE and not view.spec.rollout.gates
+    if node is None or not node.ready or stays_drained:
         return False
     running = view.running.get(host.name)
     return node.cordoned or bool(host.entry and host.entry.drained) or (running is not None and running.drains)

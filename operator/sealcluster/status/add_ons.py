@@ -14,6 +14,7 @@ from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.rules.add_ons import Verdict, judge_add_on
+from sealcluster.rules.local_volumes import volume_warnings
 from sealcluster.status.conditions import shorten
 
 
@@ -40,7 +41,15 @@ def _verdict(view: ClusterView, plan: PhasePlan, image: ImageInfo) -> Verdict:
 
 def warnings(view: ClusterView) -> tuple[str, ...]:
     """Return what people should know of the cluster although it prevents nothing."""
-    return tuple(shorten(text, MAX_WARNING) for text in _warnings(view))[:MAX_WARNINGS]
+    return tuple(shorten(text, MAX_WARNING) for text in (*_warnings(view), *volume_warnings(view)))
+
+
+def status_warnings(view: ClusterView) -> tuple[str, ...]:
+    """Return as many of the warnings as the status has room for."""
+    found = warnings(view)
+    if len(found) <= MAX_WARNINGS:
+        return found
+    return (*found[: MAX_WARNINGS - 1], f"{len(found) - MAX_WARNINGS + 1} more warnings do not fit into the status")
 
 
 def _warnings(view: ClusterView) -> Iterator[str]:

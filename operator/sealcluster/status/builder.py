@@ -39,7 +39,7 @@ from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.clusterfile import clusterfile
 from sealcluster.rules.rollout_gate import plan_digest
-from sealcluster.status.add_ons import warnings
+from sealcluster.status.add_ons import status_warnings
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
 from sealcluster.status.newer_recipes import newer_recipes
@@ -81,7 +81,7 @@ def make_status(
         timeline=advance(before.timeline, report.running.values(), len(view.hosts), now),
         newer_recipes=newer_recipes(view) or None,
         add_ons=(report.add_ons or None) if view.images else before.add_ons,
-        warnings=warnings(view) or None,
+        warnings=status_warnings(view) or None,
         take_over=(view.hold.take_over or None) if view.hold is not None else None,
         last_failure=_last_failure(report, before.last_failure, keep=keep_failure),
         certificates=_certificates(report),

@@ -20,6 +20,7 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
+from sealcluster.phases.rollout import UNDRAINED
 from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.status.add_ons import add_on_statuses
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
@@ -85,8 +86,13 @@ class Report:
         return self.assessment.applied and self.assessment.working is None and has_explanation and not self.running and not self.ready
 
     def blocked_by(self, action: Action) -> str:
-        """Pods and disruption budgets that would block this drain now; empty: none, or it is no drain."""
-        return "; ".join(self.view.cluster.drain_blockers.get(action.host, ())) if action.drains else ""
+        """Gates, pods and disruption budgets that would block this drain now, besides what it waits for; empty: none, or it is no drain."""
+        evicts = action.drains and action.type is not UNDRAINED
+        blockers = self.view.cluster.drain_blockers.get(action.host, ()) if evicts else ()
+        gates = self.view.gates
+        if action.gated and gates is not None and gates.unhealthy and action.waiting_for not in ("", gates.awaited):
+            blockers = (gates.awaited, *blockers)
+        return "; ".join(blockers)
 
     @property
     def released(self) -> bool:

@@ -158,7 +158,7 @@ def test_one_edit_leads_over_four_minor_versions(site):
     shown = done.stdout + done.stderr
     ahead = [version for version in (*BETWEEN, FAR) if f"upgrade the control plane to {version}" in shown]
     assert ahead == [*BETWEEN[:2]], "all hosts are drained for the third one, because kubelets may not be older"
-    assert shown.count("m2: drain for the update") == 2, shown
+    assert shown.count("m2: begin the update without a drain") == 2, shown
     assert kubelets(cluster) == {"m1": (FAR, True), "m2": (FAR, True)}
     assert api_servers(cluster) == {"m1": FAR}
     runtimes = {n["status"]["nodeInfo"]["containerRuntimeVersion"] for n in cluster.get("nodes")["items"]}

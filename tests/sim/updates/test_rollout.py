@@ -143,7 +143,7 @@ def test_a_plan_shows_the_way_and_records_nothing():
         steps = {a.host: (a.title, a.why) for a in report.plans["rollout"].actions}
         assert steps == {
             "m1": ("upgrade the control plane to v1.35.2", "it runs Kubernetes v1.34.4, next v1.35.2, then v1.36.1"),
-            "w1": ("drain for the update", "it runs Kubernetes v1.34.4, next v1.36.1"),
+            "w1": ("begin the update without a drain: its pods stay and may restart", "it runs Kubernetes v1.34.4, next v1.36.1"),
         }
         assert len(sim.management.history) == before
 

@@ -95,3 +95,13 @@ bad:
 - {name: document that is a list, spec: {kubeadm: {kubelet: []}}, field: spec.kubeadm.kubelet}
 - {name: unknown document, spec: {kubeadm: {etcd: {}}}, field: spec.kubeadm.etcd}
 - {name: unknown field, spec: {workers: []}, field: spec.workers}
+# gates and local volumes
+- {name: a gate that asks nothing, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod}]}}, field: "spec.rollout.gates[0]", says: "set condition, field or both"}
+- {name: a field without values, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod, field: status.phase}]}}, field: "spec.rollout.gates[0].field", says: either values or equalsField}
+- {name: values without a field, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod, condition: Ready, values: [a]}]}}, field: "spec.rollout.gates[0].field", says: either values or equalsField}
+- {name: a gate with JSONPath, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod, field: "{.status.phase}", values: [a]}]}}, field: "spec.rollout.gates[0].field", says: JSONPath}
+- {name: a gate on Secrets, spec: {rollout: {gates: [{apiVersion: v1, kind: Secret, field: data.key, values: [a]}]}}, field: "spec.rollout.gates[0].kind", says: must not be Secret}
+- {name: a resource as kind, spec: {rollout: {gates: [{apiVersion: v1, kind: pods, condition: Ready}]}}, field: "spec.rollout.gates[0].kind", says: such as Volume}
+- {name: a group without version, spec: {rollout: {gates: [{apiVersion: longhorn.io, kind: Volume, condition: Ready}]}}, field: "spec.rollout.gates[0].apiVersion", says: such as apps/v1}
+- {name: a selector with a colon, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod, condition: Ready, selector: "app: db"}]}}, field: "spec.rollout.gates[0].selector", says: label selector}
+- {name: an unknown policy for local volumes, spec: {rollout: {localVolumes: Delete}}, field: spec.rollout.localVolumes}

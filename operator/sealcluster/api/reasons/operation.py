@@ -201,6 +201,25 @@ OPERATION: Mapping[Reason, Entry] = {
         "Pods could not be evicted in time.",
         "Change the disruption budget or the pod that the message names, or increase spec.rollout.drain.timeout.",
     ),
+    Reason.GATE_CLOSED: for_host(
+        C.WORKERS_READY,
+        TERMINAL,
+        "A drain has waited for spec.rollout.gates for an hour without progress, or for ten minutes if a gate cannot be read or selects nothing.",
+        "Repair the object that the message names, or correct the gate. The drain then begins by itself.",
+    ),
+    Reason.DATA_NEEDS_ACKNOWLEDGEMENT: for_host(
+        C.WORKERS_READY,
+        TERMINAL,
+        "A host is to be removed, renamed or given another role, and claims have their data only there. Nothing has been changed on it.",
+        "Move the data and delete the claims, or put the host's entry in spec.hosts back. To go on and leave the data on its disk, use the "
+        "command in the message.",
+    ),
+    Reason.DATA_IN_THE_WAY: for_host(
+        C.WORKERS_READY,
+        TERMINAL,
+        "A PersistentVolume lies in a directory that the cleaning of its host would delete, such as /var/lib/kubelet.",
+        "Copy the data to another place, then delete the claim and the PersistentVolume.",
+    ),
     Reason.ENDPOINT_UNREACHABLE: for_cluster(
         C.ENDPOINT_REACHABLE,
         DEGRADED,

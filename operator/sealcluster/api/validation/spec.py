@@ -40,6 +40,7 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         kubeadm_errors,
         _certificate_errors,
         _window_errors,
+        _gate_errors,
         _adoption_errors,
     )
     return [error for check in checks for error in check(spec)]
@@ -136,6 +137,12 @@ def _window_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         except ValueError as error:
             wanted = "want minute, hour, day of the month, month and day of the week, such as 0 22 * * sat"
             yield FieldError(f"{path}.schedule", f"is no time that exists ({str(error).lower()}): {wanted}")
+
+
+def _gate_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    for index, gate in enumerate(spec.rollout.gates or ()):
+        if duration(gate.settle) > duration("30m"):
+            yield FieldError(f"spec.rollout.gates[{index}].settle", "must be at most 30m, because every host waits for that long")
 
 
 def _adoption_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

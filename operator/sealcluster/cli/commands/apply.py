@@ -12,6 +12,7 @@ from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.options import (
+    AcknowledgeData,
     CommonOptions,
     LoginOptions,
     ManagementOptions,
@@ -33,6 +34,7 @@ def apply(
     common: CommonOptions,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask before hosts are removed.")] = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Change nothing and show the plan, as `plan -f` does.")] = False,
+    acknowledge_data: AcknowledgeData = None,
 ) -> None:
     """Bring a cluster to the state that the manifest describes. Creates the cluster if it does not exist.
 
@@ -47,4 +49,5 @@ def apply(
     records = context.records(manifests.cluster.name)
     state, _ = context.environment.run(records.management.load_state())
     confirm_removals(manifests.cluster, records.applied_if_readable(), state, yes=yes)
-    apply_request(context, "apply", Request(manifests.cluster, manifests.referenced, login, registries), wait, output.format)
+    request = Request(manifests.cluster, manifests.referenced, login, registries)
+    apply_request(context, "apply", request, wait, output.format, acknowledged=acknowledge_data or ())

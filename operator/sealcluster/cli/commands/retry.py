@@ -8,6 +8,7 @@ from sealcluster.cli.context import make_context
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import (
+    AcknowledgeData,
     ClusterArgument,
     CommonOptions,
     LoginOptions,
@@ -28,6 +29,7 @@ def retry(
     output: OutputOptions,
     common: CommonOptions,
     cluster: ClusterArgument = None,
+    acknowledge_data: AcknowledgeData = None,
 ) -> None:
     """Resume with the manifest that was applied last, and retry failed steps at once. New credentials replace the stored ones.
 
@@ -35,11 +37,11 @@ def retry(
     """
     context = make_context(ctx, common)
     if managed_cluster.is_selected(context, management, cluster):
-        managed_cluster.retry(context, management, cluster, wait.lost_hosts)
+        managed_cluster.retry(context, management, cluster, wait.lost_hosts, acknowledge_data or ())
         return
     applied = context.records(cluster).require_applied()
     request = Request(applied, login=login, registries=registries, based_on=generation(applied))
     if applied.deleting:
         delete_cluster(context, request, wait)
     else:
-        apply_request(context, "retry", request, wait, output.format)
+        apply_request(context, "retry", request, wait, output.format, acknowledged=acknowledge_data or ())

@@ -6,11 +6,11 @@ Changes nothing, except that `retry`, `restore`, `rotate-authorities`, `rotate-e
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from sealcluster.api import RETRY_ANNOTATION, Host, RequestState, SealClusterStatus
+from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, Host, RequestState, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import default_kubeconfigs, read_kubeconfig
@@ -170,9 +170,17 @@ def kubeconfig(context: Context, management: ManagementOptions, cluster: str | N
     return _ask(context, management, read)
 
 
-def retry(context: Context, management: ManagementOptions, cluster: str | None, lost: Mapping[str, str]) -> None:
-    """Annotates the object. The operator then retries failed steps at once, and releases `lost` hosts (machine IDs by host name)."""
-    where = annotate(context, management, cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))}, lost)
+def retry(
+    context: Context, management: ManagementOptions, cluster: str | None, lost: Mapping[str, str], acknowledged: Sequence[str] = ()
+) -> None:
+    """Annotates the object. The operator then retries failed steps at once, and releases `lost` hosts (machine IDs by host name).
+
+    `acknowledged`: hosts that may leave with their data.
+    """
+    annotations = {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))}
+    if acknowledged:
+        annotations[ACKNOWLEDGE_DATA_ANNOTATION] = ",".join(acknowledged)
+    where = annotate(context, management, cluster, annotations, lost)
     print_message(f"asked the operator to retry {where} now")
 
 
