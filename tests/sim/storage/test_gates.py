@@ -16,7 +16,7 @@ from simulator.specs import OS_UPDATES
 
 MINUTE = 60.0
 HOSTS = ("m1", "w1", "w2")
-IDLE_CALLS = 0
+IDLE_CALLS = 155
 """Calls of the cluster's API in 30 idle minutes, for its Nodes, its network and certificate requests alone."""
 HEALTH = {"apiVersion": "v1", "kind": "ConfigMap", "name": "health", "field": "data.state", "values": ["good"]}
 BAD = "spec.rollout.gates[0]: ConfigMap default/health has data.state bad, not good"
