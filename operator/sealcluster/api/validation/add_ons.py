@@ -6,10 +6,11 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from sealcluster.api.built_in import add_on_name, default_values
+from sealcluster.api.built_in import OPERATOR, add_on_name, default_values
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.images import ClusterImage
 from sealcluster.api.spec import SealClusterSpec
+from sealcluster.api.validation.chart_values import chart_value_errors
 from sealcluster.api.validation.images import secret_errors
 
 _TYPES = {bool: "true or false", int: "a whole number", str: "text", list: "a list of texts"}
@@ -45,6 +46,9 @@ def _entry_errors(entry: ClusterImage, path: str) -> Iterator[FieldError]:
 
 def value_errors(spec: SealClusterSpec, name: str, values: Mapping[str, Any], path: str, *, complete: bool = True) -> Iterator[FieldError]:
     """Yield the errors in the values of a built-in add-on. `complete`: no further values follow from elsewhere."""
+    if name == OPERATOR:
+        yield from chart_value_errors(values, path)
+        return
     defaults = default_values(name)
     wrong = [error for key, value in values.items() if (error := _value_error(name, str(key), value, f"{path}.{key}"))]
     yield from wrong
@@ -66,7 +70,17 @@ def _value_error(name: str, key: str, value: object, path: str) -> FieldError | 
         return FieldError(path, "must not be negative")
     if key == "path" and isinstance(value, str) and (not value.startswith("/") or not value.strip("/")):
         return FieldError(path, "must be a directory below /, such as /srv/volumes")
+    if key == "address" and isinstance(value, str) and value and not all(map(_is_address, value.split(","))):
+        return FieldError(path, "must be an address from the range of metallb, such as 10.0.0.240")
     return None
+
+
+def _is_address(text: str) -> bool:
+    try:
+        ipaddress.ip_address(text.strip())
+    except ValueError:
+        return False
+    return True
 
 
 def _range_errors(spec: SealClusterSpec, ranges: list[str], path: str) -> Iterator[FieldError]:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Sequence
 from typing import Any
 
-from sealcluster.api.built_in import ADD_ONS, add_on_name, add_on_sources, default_values
+from sealcluster.api.built_in import ADD_ONS, OPERATOR, add_on_name, add_on_sources, default_values
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_repository
@@ -15,6 +16,7 @@ from sealcluster.core import user_yaml
 from sealcluster.core.builtin import DEFAULT_NETWORK, newest_release
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
+from sealcluster.core.objects import field_at
 from sealcluster.render.manifests import merged
 from sealcluster.rules.add_on_checks import release_for
 
@@ -22,6 +24,8 @@ STANDARD = "standard"
 _POLICIES = "kube-network-policies"
 _FIRST_WITHOUT_IPVS = (1, 35)
 """From this version on, kube-proxy uses IPVS only if the spec asks for it."""
+_TYPED = re.compile(r"""(?is)true|false|null|0|-?[1-9][0-9]*|[\[{"'].*""")
+"""Values of `--set` that are read as YAML. All others stay as typed, such as the tag 1.10, as they do for Helm."""
 
 Document = dict[str, Any]
 
@@ -31,7 +35,7 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
     present = {add_on_name(ref) for ref in refs}
     has_flannel = image_repository(DEFAULT_NETWORK) in map(image_repository, refs)
     found: dict[str, str] = {}
-    for word in (word.strip().lower() for text in texts for word in text.split(",")):
+    for word in (word.strip().lower() for text in texts for word in text.split(",") if word.strip()):
         names = [name for name in ADD_ONS if add_on_sources(name).get(STANDARD)] if word == STANDARD else [_known(word)]
         if word == STANDARD and not has_flannel:
             print_message(
@@ -43,10 +47,10 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
 
 
 def _known(name: str) -> str:
-    if name in ADD_ONS:
+    if name in (*ADD_ONS, OPERATOR):
         return name
-    nearest = difflib.get_close_matches(name, [STANDARD, *ADD_ONS], 1)
-    hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join((STANDARD, *ADD_ONS))}"
+    nearest = difflib.get_close_matches(name, [STANDARD, *ADD_ONS, OPERATOR], 1)
+    hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join((STANDARD, *ADD_ONS, OPERATOR))}"
     raise _invalid(f"reading --with: there is no add-on {name[:60]!a}", hint)
 
 
@@ -78,7 +82,7 @@ def set_values(spec: Document, assignments: Sequence[str]) -> None:
             names = ", ".join(image["name"] for image in spec["images"])
             raise _invalid(f"reading --set: the cluster has no image {name[:60]!a}", f"add it with --with, or name one of {names}")
         built_in = add_on_name(entry["ref"])
-        value = _value(text, default_values(built_in).get(keys[0]) if built_in else None, path)
+        value = _value(text, field_at(default_values(built_in), *keys) if built_in else None, path)
         for key in reversed(keys):
             value = {key: value}
         entry["values"] = merged(entry.get("values", {}), value)
@@ -86,10 +90,10 @@ def set_values(spec: Document, assignments: Sequence[str]) -> None:
 
 def _value(text: str, default: object, path: str) -> object:
     """Returns the value that a text means. The default of a built-in add-on tells whether it is a text or a list."""
-    if isinstance(default, str) or not text:
-        return text
     if isinstance(default, list) and not text.startswith("["):
-        return [item.strip() for item in text.split(",")]
+        return [item.strip() for item in text.split(",") if item.strip()]
+    if isinstance(default, str) or not _TYPED.fullmatch(text):
+        return text
     try:
         return next(iter(user_yaml.load(text)), None)
     except ValueError as error:
