@@ -40,6 +40,8 @@ class ActionType:
     """Text for people. `{subject}` stands for the action's subject."""
     stops: Stops
     """It has no default, so that no new action passes the gate by oversight."""
+    changes_members: bool = False
+    """True if it adds or readdresses a member of etcd. Two phases may plan such actions in one pass, and only one of them starts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +64,8 @@ class Action:
     """True if a certificate would expire without it, so that it does not wait for other hosts to recover."""
     drains: bool = False
     """True if it drains its host. What would block that is observed beforehand."""
+    gated: bool = False
+    """True if it takes its host out of service and repairs nothing, so that it waits for `spec.rollout.gates`."""
     watch: tuple[str, ...] = ()
     """Hosts to observe while it waits, because what it waits for happens there without an action of ours."""
     job: str = ""
