@@ -116,6 +116,19 @@ def test_status_and_plan_show_what_the_operators_newer_recipe_mends(plane):
     assert (done.code, json.loads(done.out)["newerRecipes"]) == (0, newer)
 
 
+def test_plan_shows_the_operators_warnings_and_why_it_is_stalled(plane):
+    server = plane.environment.kube
+    path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
+    stalled = {"type": "Stalled", "status": "True", "reason": "UpgradeNotSupported", "message": "a flag"}
+    status = {"conditions": [{**stalled, "lastTransitionTime": "2026-01-31T12:00:00Z"}], "warnings": ["an API"], "plan": None}
+    plane.environment.loop.run_until_complete(
+        server.request("PATCH", path, doing="writing status", content_type="application/merge-patch+json", body={"status": status})
+    )
+    assert plane("plan", "-n", "clusters").out == "plan for default: no step can run\nstalled: a flag\nwarning: an API\n"
+    found = json.loads(plane("plan", "-n", "clusters", "-o", "json").out)
+    assert (found["stalled"], found["warnings"]) == ("a flag", ["an API"])
+
+
 def test_kubeconfig_comes_from_the_secret(plane):
     assert plane("kubeconfig", "default", "-n", "clusters").out == "kubeconfig\n"
 

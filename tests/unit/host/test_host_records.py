@@ -105,3 +105,8 @@ BLOCK = "# BEGIN sealcluster\n10.0.0.1 sealos.hub\n# END sealcluster\n"
 )
 def test_hosts_block(content, expected):
     assert host_records.hosts_block(content) == expected
+
+
+def test_the_flags_of_the_kubelet():
+    assert host_records.kubelet_flags('KUBELET_KUBEADM_ARGS="--max-pods=5 --node-ip=10.0.0.1"\n') == "--max-pods=5 --node-ip=10.0.0.1"
+    assert host_records.kubelet_flags("") == ""
