@@ -11,7 +11,7 @@ from sealcluster.core.images import version_numbers
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
 from sealcluster.engine.executor import FENCE
-from sealcluster.phases.distribute_rootfs import PREPARE_JOB
+from sealcluster.rules.distribute_rootfs import PREPARE_JOB
 from sealcluster.status.report import Report
 from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.add_ons import AddOnFacts
+from sealcluster.core.flag_check import Setting
 from sealcluster.core.generation import Generation
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe
@@ -393,6 +394,8 @@ class ClusterFacts:
     """By control-plane host, those that were requested from its API server; None: it did not tell. Only observed before and during an upgrade."""
     local_volumes: Mapping[str, tuple[LocalVolume, ...]] = field(default_factory=dict)
     """By host. Only observed for hosts that leave or are to be drained; a host without an entry was not observed yet."""
+    stored_settings: tuple[Setting, ...] | None = None
+    """Flags and feature gates in kubeadm's ConfigMaps, except for the defaults. Only observed before an upgrade."""
     unbound_volumes: frozenset[str] = frozenset()
     """Those volumes of `StateRecord.lost_claims` that have lost their claim."""
     kubeadm_version: str = ""

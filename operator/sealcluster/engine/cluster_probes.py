@@ -15,6 +15,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.deprecated_apis import DeprecatedApis
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.lost_claims import LostClaims
+from sealcluster.engine.stored_settings import StoredSettings
 from sealcluster.engine.volume_monitor import VolumeMonitor
 
 log = logging.getLogger("sealcluster.engine")
@@ -37,6 +38,7 @@ class ClusterProbes:
         self._add_ons = AddOnMonitor(known)
         self._deprecated_apis = DeprecatedApis(known)
         self._volumes = VolumeMonitor(known)
+        self._stored_settings = StoredSettings(known)
         self._lost_claims = LostClaims(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
@@ -61,6 +63,7 @@ class ClusterProbes:
         if self._joins_during_upgrade():
             facts = replace(facts, kubeadm_version=await self._kubeadm_version())
         facts = replace(facts, deprecated_apis=await self._deprecated_apis.observe(facts))
+        facts = replace(facts, stored_settings=await self._stored_settings.observe())
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
         facts = replace(facts, local_volumes=await self._volumes.observe(facts))

@@ -131,7 +131,10 @@ class Rollout(Phase):
                 problems += turns.awaited_decision()
                 problems += self._awaited_restore(view, waiting)
         if with_updates_recorded(view, view.state) != view.state:
-            actions.append(Action(self.name, RECORD, why="the hosts run other images or settings than on record"))
+            # A job on a host has to take its turn in that host's queue.
+            on = view.leader.name if view.leader is not None and _kube_proxy_is_outdated(view) else ""
+            why = "the hosts run other images or settings than on record"
+            actions.append(Action(self.name, RECORD, on, why, job=RESTART_PROXY_JOB if on else ""))
         rest = estimate(view, joined, [*begun, *waiting])
         between_steps = bool(rest.steps and rest.steps[0] and not problems)
         going = begun or between_steps or any(not action.waiting_for for action in actions)
@@ -147,7 +150,7 @@ class Rollout(Phase):
     # --- hosts that wait ---------------------------------------------------------------------------------------
     def _check_flags(self, view: ClusterView) -> Iterator[Action]:
         """Yield the check on the host that is updated first, because that host needs the programs soon anyway."""
-        if flag_check.result(view) is not None:
+        if flag_check.result(view) is not None or flag_check.lacks_stored_settings(view):
             return
         host = min(flag_check.able_hosts(view), key=lambda h: (h.leaving, update_order(view, h)))
         waiting_for = reason_to_await_registry(view) or ("" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE)
@@ -344,14 +347,18 @@ class Rollout(Phase):
     async def _restart_kube_proxy(context: Context, view: ClusterView) -> None:
         """kube-proxy reads its configuration only at its start. All hosts have their other settings by now: `kubeadm upgrade` would undo an earlier
         restart, because it applies the DaemonSet again."""
-        recorded = with_updates_recorded(view, view.state).made_from
-        if view.leader is None or all(recorded.get(path) == view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS):
+        if view.leader is None or not _kube_proxy_is_outdated(view):
             return
         kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
         absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
         job = Job(RESTART_PROXY_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
+
+
+def _kube_proxy_is_outdated(view: ClusterView) -> bool:
+    recorded = with_updates_recorded(view, view.state).made_from
+    return any(recorded.get(path) != view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS)
 
 
 async def _record_working_network(context: Context, view: ClusterView) -> None:

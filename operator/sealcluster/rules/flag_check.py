@@ -6,6 +6,7 @@ kubeadm upgrades a host with the settings that the cluster has, and those of the
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 
 from sealcluster.api.conditions import Reason
@@ -13,14 +14,19 @@ from sealcluster.core.digest import digest
 from sealcluster.core.flag_check import GATES, Question, Setting
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.objects import field_at
+from sealcluster.core.objects import field_at, printable
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import FlagCheck
 from sealcluster.core.view import ClusterView
+from sealcluster.render.kubeadm.documents import init_documents
+from sealcluster.render.kubeadm.inputs import KubeadmDocuments
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.rollout_progress import earlier_update_failed
 
 CHECK_ACTION = "check-flags"
 CHECK_JOB = "ask-programs"
+MAX_STORED = 200
+"""Settings that are taken from a cluster. Its tenant controls the answers."""
 KUBELET_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 
 _INIT_FLAGS, _JOIN_FLAGS = (f"{document}.nodeRegistration.kubeletExtraArgs" for document in ("init", "join"))
@@ -40,13 +46,28 @@ _DROPPED_BY_UPGRADE = ("container-runtime", "pod-infra-container-image")
 
 def questions(view: ClusterView) -> tuple[Question, ...]:
     """Return what the programs have to accept; nothing unless an upgrade to another minor version is about to begin."""
-    if not _upgrade_is_ahead(view):
+    if not upgrade_is_ahead(view):
         return ()
     found: list[Question] = []
-    for settings in (_running(view), _wanted(view)):
+    running, stored = _running(view), view.cluster.stored_settings or ()
+    for settings in (running, () if set(stored) <= set(running) else stored, _wanted(view)):
         programs = dict.fromkeys(setting.program for setting in settings)
         found += [tuple(setting for setting in settings if setting.program == program) for program in programs]
     return tuple(dict.fromkeys(found))
+
+
+def stored_settings(view: ClusterView, documents: Mapping[str, Any]) -> tuple[Setting, ...]:
+    """Return the settings in the documents that the cluster stores, without those that the next version gets anyway."""
+    inputs = replace(cluster_inputs(view), user_documents=KubeadmDocuments())
+    _, cluster, kubelet, proxy = init_documents(inputs, node_inputs(view, able_hosts(view)[0]))
+    defaults = {(s.path, s.name) for s in _in_effect(view, {"cluster": cluster, "kubelet": kubelet, "kubeProxy": proxy}, ())}
+    found = (setting for setting in _in_effect(view, documents, ()) if (setting.path, setting.name) not in defaults)
+    return tuple(setting for setting in found if setting.name == printable(setting.name))[:MAX_STORED]
+
+
+def lacks_stored_settings(view: ClusterView) -> bool:
+    """Return True until it is known what there is to ask."""
+    return view.cluster.stored_settings is None and upgrade_is_ahead(view)
 
 
 def check_digest(view: ClusterView, asked: tuple[Question, ...]) -> str:
@@ -82,7 +103,7 @@ def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
         return
     refused = [setting for question in questions(view) for setting in question if setting.key in answered.refused]
     texts = dict.fromkeys(f"{s.program} {answered.refused[s.key]} {s.title} ({s.path})" for s in refused)
-    running, wanted = _running(view), _wanted(view)
+    running, wanted = (*_running(view), *(view.cluster.stored_settings or ())), _wanted(view)
     # The spec's flags for the kubelet reach only hosts that join, so one edit can remove them.
     joining = [_remedy(view, s, is_in_use=False) for s in refused if s in wanted and s.path.endswith(_JOIN_FLAGS)]
     remedies = dict.fromkeys([*(_remedy(view, setting, is_in_use=setting in running) for setting in refused), *joining])
@@ -108,7 +129,7 @@ def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
     return f"hosts are upgraded with the settings that they have, so {go_back} and remove what is named; upgrade when the cluster is Ready"
 
 
-def _upgrade_is_ahead(view: ClusterView) -> bool:
+def upgrade_is_ahead(view: ClusterView) -> bool:
     """Return True until the first control plane has the next minor version.
 
     The check never holds up the repair of a host that an update has broken. And the hosts of another tool cannot pull the programs yet.

@@ -209,6 +209,8 @@ def reason_to_await_registry(view: ClusterView) -> str:
 
 def _reason_to_await_checks(view: ClusterView) -> str:
     """Return what is not known yet about the next Kubernetes version."""
+    if flag_check.lacks_stored_settings(view):
+        return waits.for_time("a look at the settings that kubeadm has stored")
     if flag_check.result(view) is None:
         return waits.for_step("the check of flags and feature gates", "rollout", action=flag_check.CHECK_ACTION)
     return waits.for_time("a look at the deprecated APIs in use") if not_asked_yet(view) else ""

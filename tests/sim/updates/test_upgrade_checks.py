@@ -74,6 +74,19 @@ def test_a_flag_that_comes_with_the_upgrade_can_be_corrected_in_place_and_is_che
     simulate(spec(OLD), scenario)
 
 
+def test_a_stored_gate_counts_although_no_record_has_it():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(spec(OLD, {"kubelet": DROPPED["kubelet"]}))
+        await job_runs(sim, "m1", "settings")
+        problem = await refusal(sim, spec(NEW))
+        assert f"kubelet does not know the feature gate {GATE}" in problem.message
+        await sim.apply(spec(OLD))
+        await sim.apply(spec(NEW))
+
+    simulate(spec(OLD), scenario)
+
+
 def test_flags_of_the_kubelet_count_while_a_host_has_them():
     first = {"init": {"nodeRegistration": {"kubeletExtraArgs": {DROPPED_FLAG: "1"}}}}
 

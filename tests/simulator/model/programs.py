@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 
 from sealcluster.core.flags import parse_flags
 from sealcluster.core.images import version_numbers
+from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ops import AskPrograms
 from simulator.model import configs
 from simulator.model.execution import Execution, Failed, simulates
+from simulator.model.kube import ModelKube
 
 DROPPED_GATES = ("DroppedGate", "OtherDroppedGate")
 DROPPED_FLAG = "dropped-flag"
 DROPPED_IN = (1, 35)
 CRASHING_FLAG = "crashing-flag"
 """With this one, a program ends with an error that does not name it."""
+_STORED = {
+    "kubeadm-config": ("ClusterConfiguration", "ClusterConfiguration"),
+    "kubelet-config": ("kubelet", "KubeletConfiguration"),
+    "kube-proxy": ("config.conf", "KubeProxyConfiguration"),
+}
 
 
 def _errors(version: str, flags: dict[str, tuple[str, ...]]) -> Iterator[str]:
@@ -24,6 +32,14 @@ def _errors(version: str, flags: dict[str, tuple[str, ...]]) -> Iterator[str]:
         yield f"Error: unknown flag: --{DROPPED_FLAG}"
     gates = [gate.partition("=")[0] for value in flags.get("feature-gates", ()) for gate in value.split(",")]
     yield from (f'E run.go:72] "command failed" err="unrecognized feature gate: {gate}"' for gate in gates if gate in DROPPED_GATES)
+
+
+def stored_config_map(kube: ModelKube, object_id: ObjectId) -> Object | None:
+    """Return the ConfigMap in which kubeadm keeps one of its documents; None for other objects."""
+    if (object_id.kind, object_id.namespace) != ("ConfigMap", "kube-system") or object_id.name not in _STORED:
+        return None
+    key, kind = _STORED[object_id.name]
+    return {"data": {key: json.dumps(configs.documents((kube.settings or kube.first_settings).encode()).get(kind))}}
 
 
 def check_stored_settings(run: Execution, stored: str, version: str) -> None:

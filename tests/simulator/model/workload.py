@@ -19,6 +19,7 @@ from simulator.model.etcd import NO_SPACE
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
 from simulator.model.objects import ObjectApi
+from simulator.model.programs import stored_config_map
 
 
 class ModelWorkloads:
@@ -210,7 +211,8 @@ class ModelWorkload:
 
     async def find_object(self, object_id: ObjectId) -> Object | None:
         """Return the object, if it exists."""
-        return self._objects(await self._kube(f"reading {object_id}")).find(object_id)
+        kube = await self._kube(f"reading {object_id}")
+        return stored_config_map(kube, object_id) or self._objects(kube).find(object_id)
 
     async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
         """Return the objects of a kind that match a label selector."""
