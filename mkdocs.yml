@@ -36,6 +36,7 @@ nav:
   - Upgrading SealCluster: upgrading.md
 - Operate:
   - Add-ons: add-ons.md
+  - Storage: storage.md
   - Registries for workloads: registries.md
   - Hosts: hosts.md
   - SSH: ssh.md
