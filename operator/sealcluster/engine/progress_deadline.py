@@ -14,7 +14,7 @@ from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
 DEADLINE = 600.0
 """Seconds without progress."""
 GATE_DEADLINE = 3600.0
-"""The same while objects hold a gate. Storage may copy for long without a change that its objects show."""
+"""Seconds after which objects that hold a gate need a person. Storage may copy for long without a change that its objects show."""
 
 
 class ProgressDeadline:
@@ -40,15 +40,17 @@ class ProgressDeadline:
         plan = frozenset((a.key, a.waiting_for) for plan in plans.values() for a in plan.actions)
         if plan != self._plan or self._progressing(view, running):
             self._plan, self._progress_at = plan, view.monotonic
-        deadline = DEADLINE if view.gates is None or view.gates.mistake else GATE_DEADLINE
-        if view.monotonic - self._progress_at < deadline:
+        waited = view.monotonic - self._progress_at
+        if waited < DEADLINE:
             return ()
         cycle = cycle_of_waits(plans, running)
         if cycle and not any(problem.terminal for problem in problems):
             return (_deadlock(cycle),)
         waiting = [a for plan in plans.values() for a in plan.actions if a.waiting_for and not _explained(a, problems)]
-        first = [a for a in waiting if isinstance(a.waiting_for, GateWait)] or [a for a in waiting if a.watch] or waiting
-        return tuple(_problem(a, phases[a.phase], deadline) for a in first if a.phase == first[0].phase)
+        if at_gates := next((a for a in waiting if isinstance(a.waiting_for, GateWait)), None):
+            return (_closed_gate(view, at_gates, waited),)
+        first = [a for a in waiting if a.watch] or waiting
+        return tuple(_problem(a, phases[a.phase]) for a in first if a.phase == first[0].phase)
 
     @staticmethod
     def _progressing(view: ClusterView, running: Mapping[str, Action]) -> bool:
@@ -71,12 +73,18 @@ def _deadlock(cycle: tuple[Action, ...]) -> Problem:
     return Problem(Reason.WAIT_TIMED_OUT, text, phase=cycle[0].phase, remedy=remedy, cluster=True)
 
 
-def _problem(action: Action, phase: Phase, deadline: float) -> Problem:
-    reason = phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT
+def _closed_gate(view: ClusterView, action: Action, waited: float) -> Problem:
+    is_mistake = view.gates is not None and view.gates.mistake
+    minutes = (GATE_DEADLINE if waited >= GATE_DEADLINE else DEADLINE) / 60
+    text = f"{action.host} has waited for more than {minutes:.0f} minutes for {action.waiting_for}"
+    return Problem(Reason.GATE_CLOSED, text, action.host, action.phase, terminal=is_mistake or waited >= GATE_DEADLINE)
+
+
+def _problem(action: Action, phase: Phase) -> Problem:
     where = f" on {action.host}" if action.host else ""
     return Problem(
-        Reason.GATE_CLOSED if isinstance(action.waiting_for, GateWait) else reason,
-        f"{action.title}{where}: waiting for {action.waiting_for}, for more than {deadline / 60:.0f} minutes",
+        phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT,
+        f"{action.title}{where}: waiting for {action.waiting_for}, for more than {DEADLINE / 60:.0f} minutes",
         host=action.host,
         phase=action.phase,
         cluster=not action.host,

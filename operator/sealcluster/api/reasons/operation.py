@@ -204,7 +204,8 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.GATE_CLOSED: for_host(
         C.WORKERS_READY,
         TERMINAL,
-        "A drain has waited for spec.rollout.gates for an hour without progress, or for ten minutes if a gate cannot be read or selects nothing.",
+        "A drain has waited for spec.rollout.gates for ten minutes without progress. The cluster is Stalled after an hour, or at once if a gate "
+        "cannot be read or selects nothing.",
         "Repair the object that the message names, or correct the gate. The drain then begins by itself.",
     ),
     Reason.DATA_NEEDS_ACKNOWLEDGEMENT: for_host(
