@@ -157,6 +157,12 @@ def test_a_request_that_the_operator_has_not_finished_is_not_made_anew(plane, wo
     assert requested() == requested()
 
 
+def test_retry_acknowledges_the_data_of_a_host(plane):
+    assert plane("retry", "default", "-n", "clusters", "--acknowledge-data", "w1").code == 0
+    body = json.loads(plane("status", "-n", "clusters", "-o", "json").out)
+    assert body["metadata"]["annotations"]["sealcluster.io/acknowledge-data"] == "w1"
+
+
 def test_retry_annotates_the_object(plane):
     done = plane("retry", "default", "-n", "clusters", "--context", "mine")
     assert done.code == 0

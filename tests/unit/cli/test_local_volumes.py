@@ -1,0 +1,31 @@
+"""`--acknowledge-data`."""
+
+import json
+
+from simulator.model.objects import ObjectApi
+from simulator.model.volumes import add_local_volume
+
+
+def test_the_option_lets_only_its_host_leave_and_works_for_a_later_host_of_that_name(cli):
+    machines, model = cli.machines("a", "b"), cli.environment.model
+    cli.run(nodes="10.0.0.12")
+    (kube,) = model.control_planes.by_ca.values()
+
+    async def claim():
+        add_local_volume(ObjectApi(model, kube), "default-w1", "data")
+
+    cli.environment.run(claim())
+    manifest = json.loads(cli("status", "-o", "json").out)
+    del manifest["status"], manifest["spec"]["hosts"][1]
+    file = cli.folder / "without.json"
+    file.write_text(json.dumps(manifest))
+
+    held = cli("apply", "-f", str(file), "--acknowledge-data", "w1")
+    assert held.code == 3
+    assert "--acknowledge-data w1: default has no such host" in held.err
+    assert "sealcluster retry default --acknowledge-data default-w1" in held.err
+    assert machines["b"].owner is not None
+    assert cli("retry", "--acknowledge-data", "default-w1").code == 0
+    assert cli.run(nodes="10.0.0.12").code == 0
+    assert cli("apply", "-f", str(file), "--acknowledge-data", "default-w1").code == 0
+    assert machines["b"].owner is None
