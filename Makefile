@@ -129,6 +129,7 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --adopted
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 20000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 40000)) --runs $(RUNS) --jobs $(JOBS) --day-two
+	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 70000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200
 	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/scaling/test_random_edits.py
@@ -150,7 +151,7 @@ crd: $(STAMP) ## generate crds/ and docs/api.md from the models, and what the ch
 	$(BIN)/python hack/gen_chart.py
 
 # --- what people install ---------------------------------------------------------------------------------------------
-image: $(STAMP) ## build the operator's image into build/, without a container engine
+image: $(STAMP) ## build the operator's image into build/, without a container engine or root
 	$(BIN)/python -m sealimage build
 
 release: $(STAMP) ## make everything that people install in build/release/, and push it: make release REGISTRY=host:port/path KEY=release.key
