@@ -28,7 +28,7 @@ ask() {
 	esac >"in/said-$1" 2>&1
 	code=$?
 	# Some programs print their whole help around the error.
-	said=$(grep -m 1 -E '"command failed"|^([Ee]rror:|flag provided|invalid value|panic:)' "in/said-$1" || tail -n 1 "in/said-$1")
+	said=$(grep -m 1 -E '"command failed"|^([Ee]rror:|flag provided|invalid value|panic:)' "in/said-$1" || grep -v "^xargs: " "in/said-$1" | tail -n 1)
 	printf '%s %s %.2000s\n' "$1" "$code" "$said" >"in/answer-$1"
 }
 
