@@ -43,12 +43,13 @@ class _Nodes:
         return frozenset.intersection(*map(self._meeting, requirements)) if requirements else frozenset()
 
     def _meeting(self, requirement: Object) -> frozenset[str]:
-        key, operator, values = requirement["key"], requirement["operator"], requirement.get("values") or ()
+        key, operator = requirement["key"], requirement["operator"]
+        values: tuple[str, ...] = tuple(requirement.get("values") or ())
         by_value = self._index[key]
         if operator in ("Exists", "DoesNotExist"):
             values = tuple(by_value)
         elif operator in ("Gt", "Lt"):
-            values = tuple(value for value in by_value if _compares(value, operator, values[0]))
+            values = tuple(value for value in by_value if _compares(value, operator, requirement["values"][0]))
         found = frozenset(name for value in values for name in by_value.get(value, ()))
         if operator in ("NotIn", "DoesNotExist"):
             return self._all - found
