@@ -205,6 +205,28 @@ class EncryptionRecord(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class LostClaim(Record):
+    """A PersistentVolumeClaim whose volume only a lost host could use. Objects are named ``<namespace>/<name>``."""
+
+    claim: str
+    host: str
+    pods: tuple[str, ...] = ()
+    """The first few pods that used it."""
+
+
+@dataclass(frozen=True, slots=True)
+class FlagCheck(Record):
+    """What the programs of a Kubernetes version last said about the cluster's flags and feature gates."""
+
+    digest: str = ""
+    """Covers the images and the settings."""
+    refused: Mapping[str, str] = field(default_factory=dict)
+    """By `Setting.key`: how its program has refused it."""
+    unanswered: Mapping[str, str] = field(default_factory=dict)
+    """By program: an error that names none of the settings."""
+
+
+@dataclass(frozen=True, slots=True)
 class RanRecord(Record):
     """What the control plane runs while the spec asks for other images or settings. Empty at all other times."""
 
@@ -257,6 +279,8 @@ class StateRecord(Record):
     safeguards: bool = False
     """True if control-plane hosts take a first snapshot at once, and get `rules.safeguards` from commands. Recorded like `hardened`. Other
     clusters get it with `sealcluster snapshots --schedule`."""
+    guards_volumes: bool = False
+    """True if `spec.rollout.localVolumes` is Acknowledge by default. Recorded like `hardened`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False
@@ -265,6 +289,7 @@ class StateRecord(Record):
     """Kubernetes version from which the upgrade over several minor versions began; empty at all other times."""
     network_worked_before: str = ""
     """Digest of the rollout under way, if the pod network worked before one of its updates began. It then stops where it breaks the network."""
+    flag_check: FlagCheck = field(default_factory=FlagCheck)
     pki_created: bool = False
     first_keys: Mapping[str, FirstKey] = field(default_factory=dict)
     """By host name, for hosts in the spec that are not in the inventory yet. The inventory then keeps the key."""
@@ -285,6 +310,8 @@ class StateRecord(Record):
     """By annotation."""
     released: tuple[str, ...] = ()
     """Names of hosts that have left the cluster, the latest last. A restore of etcd may bring their Nodes back."""
+    lost_claims: Mapping[str, LostClaim] = field(default_factory=dict)
+    """By the name of the volume, until the claim is deleted or a host of that name is back."""
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
     seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
@@ -415,6 +442,9 @@ class StateRecord(Record):
         data["served"] = {annotation: tuple(digests) for annotation, digests in data.get("served", {}).items()}
         data["refusals"] = {annotation: _parse(Refusal, record) for annotation, record in data.get("refusals", {}).items()}
         data["released"] = tuple(data.get("released", ()))
+        claims = data.get("lost_claims", {}).items()
+        data["lost_claims"] = {name: _parse(LostClaim, {**lost, "pods": tuple(lost.get("pods", ()))}) for name, lost in claims}
+        data["flag_check"] = _parse(FlagCheck, data.get("flag_check", {}))
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
         for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), (ImageRecord, "images"), (ImageRecord, "upgrade_path")):

@@ -12,7 +12,11 @@ from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports import Workload
 from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.deprecated_apis import DeprecatedApis
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.lost_claims import LostClaims
+from sealcluster.engine.stored_settings import StoredSettings
+from sealcluster.engine.volume_monitor import VolumeMonitor
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -32,6 +36,10 @@ class ClusterProbes:
     def __init__(self, known: Knowledge) -> None:
         self._known = known
         self._add_ons = AddOnMonitor(known)
+        self._deprecated_apis = DeprecatedApis(known)
+        self._volumes = VolumeMonitor(known)
+        self._stored_settings = StoredSettings(known)
+        self._lost_claims = LostClaims(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
@@ -40,6 +48,7 @@ class ClusterProbes:
     def forget(self) -> None:
         """Look at the planned drains and at the add-ons again with the next observation."""
         self._add_ons.forget()
+        self._volumes.forget()
         self._blockers_at = float("-inf")
 
     async def facts(self) -> ClusterFacts:
@@ -53,8 +62,12 @@ class ClusterProbes:
             facts = replace(facts, serving_requests=await self._serving_requests())
         if self._joins_during_upgrade():
             facts = replace(facts, kubeadm_version=await self._kubeadm_version())
+        facts = replace(facts, deprecated_apis=await self._deprecated_apis.observe(facts))
+        facts = replace(facts, stored_settings=await self._stored_settings.observe())
         if known.to_drain:
             facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
+        facts = replace(facts, local_volumes=await self._volumes.observe(facts))
+        facts = replace(facts, unbound_volumes=await self._lost_claims.observe())
         return replace(facts, add_ons=await self._add_ons.observe(facts))
 
     def _requests_due(self, facts: ClusterFacts) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
@@ -12,6 +13,8 @@ from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
 
 DEADLINE = 600.0
 """Seconds without progress."""
+GATE_DEADLINE = 3600.0
+"""Seconds after which objects that hold a gate need a person. Storage may copy for long without a change that its objects show."""
 
 
 class ProgressDeadline:
@@ -37,12 +40,15 @@ class ProgressDeadline:
         plan = frozenset((a.key, a.waiting_for) for plan in plans.values() for a in plan.actions)
         if plan != self._plan or self._progressing(view, running):
             self._plan, self._progress_at = plan, view.monotonic
-        if view.monotonic - self._progress_at < DEADLINE:
+        waited = view.monotonic - self._progress_at
+        if waited < DEADLINE:
             return ()
         cycle = cycle_of_waits(plans, running)
         if cycle and not any(problem.terminal for problem in problems):
             return (_deadlock(cycle),)
         waiting = [a for plan in plans.values() for a in plan.actions if a.waiting_for and not _explained(a, problems)]
+        if at_gates := next((a for a in waiting if isinstance(a.waiting_for, GateWait)), None):
+            return (_closed_gate(view, at_gates, waited),)
         first = [a for a in waiting if a.watch] or waiting
         return tuple(_problem(a, phases[a.phase]) for a in first if a.phase == first[0].phase)
 
@@ -65,6 +71,13 @@ def _deadlock(cycle: tuple[Action, ...]) -> Problem:
     remedy = "take back the latest edit or request, and make it again when the cluster is Ready; please report this message as a bug"
     text = f"steps wait for each other: {describe_cycle(cycle)}"
     return Problem(Reason.WAIT_TIMED_OUT, text, phase=cycle[0].phase, remedy=remedy, cluster=True)
+
+
+def _closed_gate(view: ClusterView, action: Action, waited: float) -> Problem:
+    is_mistake = view.gates is not None and view.gates.mistake
+    minutes = (GATE_DEADLINE if waited >= GATE_DEADLINE else DEADLINE) / 60
+    text = f"{action.host} has waited for more than {minutes:.0f} minutes for {action.waiting_for}"
+    return Problem(Reason.GATE_CLOSED, text, action.host, action.phase, terminal=is_mistake or waited >= GATE_DEADLINE)
 
 
 def _problem(action: Action, phase: Phase) -> Problem:

@@ -29,18 +29,19 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.conversion import convert, prepare
+from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.render.kubeadm.documents import render_init
-from sealcluster.rules import waits
+from sealcluster.rules import flag_check, waits
 from sealcluster.rules.add_on_checks import obstacles_to_upgrade
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.conversion import needs_preparation
 from sealcluster.rules.disruption import cordoned, third_member
-from sealcluster.rules.distribute_rootfs import rootfs_ready
+from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd_versions import missing_patches, needed_patch
-from sealcluster.rules.hosts_file import api_address
+from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs, patches
 from sealcluster.rules.kubernetes_versions import (
     needs_kubeadm,
@@ -50,7 +51,8 @@ from sealcluster.rules.kubernetes_versions import (
     upgrade_interrupted,
     versions_ahead,
 )
-from sealcluster.rules.names import CONTROL_PLANE_TAINTS, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.local_volumes import keeps_its_pods
+from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
 from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
@@ -66,10 +68,12 @@ from sealcluster.rules.rollout_progress import (
     waits_for_update,
 )
 from sealcluster.rules.rollout_record import with_updates_recorded
-from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, update_order
+from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, reason_to_await_registry, update_order
 from sealcluster.rules.what_ran import must_return
 
+CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
+UNDRAINED = ActionType("drain", "begin the update without a drain: its pods stay and may restart", Stops.PODS)
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD)
 UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD)
 PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD)
@@ -120,13 +124,17 @@ class Rollout(Phase):
         if not problems:
             turns = Turns(view, waiting, begun, self.name)
             waiting = turns.waiting
+            actions += self._check_flags(view)
             actions += self._begin(view, turns)
             problems += self._no_third_member(view)
             if not begun and not silent:  # an update that has begun goes on, and that is what people wait for
                 problems += turns.awaited_decision()
                 problems += self._awaited_restore(view, waiting)
         if with_updates_recorded(view, view.state) != view.state:
-            actions.append(Action(self.name, RECORD, why="the hosts run other images or settings than on record"))
+            # A job on a host has to take its turn in that host's queue.
+            on = view.leader.name if view.leader is not None and _kube_proxy_is_outdated(view) else ""
+            why = "the hosts run other images or settings than on record"
+            actions.append(Action(self.name, RECORD, on, why, job=RESTART_PROXY_JOB if on else ""))
         rest = estimate(view, joined, [*begun, *waiting])
         between_steps = bool(rest.steps and rest.steps[0] and not problems)
         going = begun or between_steps or any(not action.waiting_for for action in actions)
@@ -140,6 +148,15 @@ class Rollout(Phase):
         )
 
     # --- hosts that wait ---------------------------------------------------------------------------------------
+    def _check_flags(self, view: ClusterView) -> Iterator[Action]:
+        """Yield the check on the host that is updated first, because that host needs the programs soon anyway."""
+        if flag_check.result(view) is not None or flag_check.lacks_stored_settings(view):
+            return
+        host = min(flag_check.able_hosts(view), key=lambda h: (h.leaving, update_order(view, h)))
+        waiting_for = reason_to_await_registry(view) or ("" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE)
+        job = running_job(host, PREPARE_JOB) or flag_check.CHECK_JOB
+        yield Action(self.name, CHECK_FLAGS, host.name, flag_check.summary(view), waiting_for, subject=view.version, job=job)
+
     def _begin(self, view: ClusterView, turns: Turns) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
         for host in turns.drained_too_early:
@@ -156,13 +173,14 @@ class Rollout(Phase):
                 kind = UPGRADE_CONTROL_PLANE
                 yield Action(self.name, kind, host.name, why, waiting_for, subject=image.version, job=UPGRADE_JOB)
             elif needs_drain(view, host):
-                yield Action(self.name, DRAIN, host.name, why, waiting_for, drains=True)
+                kind = UNDRAINED if keeps_its_pods(view, host) else DRAIN
+                yield Action(self.name, kind, host.name, why, waiting_for, drains=True, gated=True)
             else:
                 yield Action(self.name, CONFIGURE, host.name, why, waiting_for, job=SETTINGS_JOB)
 
     def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> list[Problem]:
         """Why no further update may begin."""
-        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch, self._unfit_add_ons)
+        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch, self._unfit_add_ons, self._refused_flags)
         return [problem for check in checks for problem in check(view, waiting)]
 
     def _unfit_hosts(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
@@ -210,6 +228,9 @@ class Rollout(Phase):
 
     def _unfit_add_ons(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         return obstacles_to_upgrade(view, self.name) if waiting else iter(())
+
+    def _refused_flags(self, view: ClusterView, _waiting: Sequence[HostView]) -> Iterator[Problem]:
+        return flag_check.refused_flags(view, self.name)
 
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
         """Once all kubelets have returned to an earlier version, a person has to ask for the rest."""
@@ -276,14 +297,21 @@ class Rollout(Phase):
             await executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
+        if action.type is CHECK_FLAGS:
+            await check_flags(context, view, host)
+        else:
+            await self._update(context, view, host, action)
+
+    async def _update(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        executor = context.executor
         if host.foreign and action.disruptive and not update_begun(view, host):
             await prepare(context, view, host)
         if action.disruptive:
             await _record_working_network(context, view)
-        if action.type in (DRAIN, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
+        if action.type in (DRAIN, UNDRAINED, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
             # This release's service may differ. Its restart can move the address, so it waits for a person's update.
             await executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
-        if action.type is DRAIN:
+        if action.drains:
             await self._drain(context, view, host, action)
         elif action.type is UPGRADE:
             await upgrade(context, view, host)
@@ -303,7 +331,7 @@ class Rollout(Phase):
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
         """Drain the Node, then allow the other phases to replace the host's images."""
         executor = context.executor
-        if _others_can_work(view, host):
+        if action.type is DRAIN:
             await executor.workload.set_unschedulable(host.name, value=True)
             await drain(context, view, host, action)
         boot_id = host.facts.boot_id if host.facts is not None else ""
@@ -319,14 +347,18 @@ class Rollout(Phase):
     async def _restart_kube_proxy(context: Context, view: ClusterView) -> None:
         """kube-proxy reads its configuration only at its start. All hosts have their other settings by now: `kubeadm upgrade` would undo an earlier
         restart, because it applies the DaemonSet again."""
-        recorded = with_updates_recorded(view, view.state).made_from
-        if view.leader is None or all(recorded.get(path) == view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS):
+        if view.leader is None or not _kube_proxy_is_outdated(view):
             return
         kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
         absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
         job = Job(RESTART_PROXY_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
+
+
+def _kube_proxy_is_outdated(view: ClusterView) -> bool:
+    recorded = with_updates_recorded(view, view.state).made_from
+    return any(recorded.get(path) != view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS)
 
 
 async def _record_working_network(context: Context, view: ClusterView) -> None:
@@ -387,13 +419,6 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
         return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
     return not_rebooted(view, host)
-
-
-def _others_can_work(view: ClusterView, host: HostView) -> bool:
-    """True if there is another node for pods, even one that takes none at the moment: disruption budgets then decide. A lone node keeps its pods: they
-    would only wait."""
-    others = [n for n in view.cluster.nodes.values() if n.name != host.name]
-    return any(not any(key in CONTROL_PLANE_TAINTS for key, _, _ in node.taints) for node in others)
 
 
 def _next_script(view: ClusterView, host: HostView) -> str:

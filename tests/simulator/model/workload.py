@@ -8,15 +8,18 @@ from collections.abc import Callable, Mapping, Sequence
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, NodeFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
+from sealcluster.core.ports.workload import Remains
+from simulator.model import lost_nodes
 from simulator.model.etcd import NO_SPACE
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
 from simulator.model.objects import ObjectApi
+from simulator.model.programs import stored_config_map
 
 
 class ModelWorkloads:
@@ -96,6 +99,16 @@ class ModelWorkload:
         """The version in kubeadm's stored configuration."""
         return (await self._kube("reading kubeadm's configuration")).version
 
+    async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
+        """Return those that were requested from this API server since its pod started."""
+        kube = await self._kube(f"reading the metrics of {host}")
+        if host not in self._ready(kube) or host in kube.without_metrics:
+            raise TransientError(f"reading the metrics of {host}: no answer", reason=Reason.ENDPOINT_UNREACHABLE)
+        machine = self._model.network.at(next(endpoint.address for endpoint in self._endpoints if endpoint.host == host))
+        assert machine is not None
+        _, started = self._model.pods.sync(machine, self._model.now())["kube-apiserver.yaml"]
+        return frozenset(api for (name, api), when in kube.deprecated_requests.items() if name == host and when >= started)
+
     async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
         """Change the stored ClusterConfiguration."""
         kube = await self._writable("changing kubeadm's configuration")
@@ -151,12 +164,19 @@ class ModelWorkload:
         blocked = (await self._kube(f"looking at the pods of {node}")).blocked_evictions.get(node, "")
         return (blocked,) if blocked else ()
 
+    async def free_node(self, name: str, uid: str) -> Remains:
+        """Taint a node as out of service if its UID matches."""
+        kube = await self._writable(f"freeing node {name}")
+        node = kube.nodes.get(name)
+        return lost_nodes.free(self._objects(kube), node) if node is not None and node.uid == uid else Remains()
+
     async def delete_node(self, name: str, uid: str) -> None:
         """Delete a node if its UID matches."""
         kube = await self._kube(f"deleting node {name}")
         node = kube.nodes.get(name)
         if node is None or node.uid != uid:
             return
+        lost_nodes.check_deletion(self._objects(kube), node)
         del kube.nodes[name]
         self._model.note(f"node {name} deleted")
 
@@ -191,7 +211,8 @@ class ModelWorkload:
 
     async def find_object(self, object_id: ObjectId) -> Object | None:
         """Return the object, if it exists."""
-        return self._objects(await self._kube(f"reading {object_id}")).find(object_id)
+        kube = await self._kube(f"reading {object_id}")
+        return stored_config_map(kube, object_id) or self._objects(kube).find(object_id)
 
     async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
         """Return the objects of a kind that match a label selector."""

@@ -6,12 +6,12 @@ Changes nothing, except that `retry`, `restore`, `rotate-authorities`, `rotate-e
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from sealcluster.api import RETRY_ANNOTATION, Host, RequestState, SealClusterStatus
-from sealcluster.api.conditions import Reason
+from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, Host, RequestState, SealClusterStatus
+from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import default_kubeconfigs, read_kubeconfig
 from sealcluster.cli.errors import print_message
@@ -94,19 +94,23 @@ def plan(context: Context, management: ManagementOptions, cluster: str | None, o
     body = _read(context, management, cluster)
     reported = SealClusterStatus.model_validate(body.get("status") or {})
     found, recipes = reported.plan, reported.newer_recipes or ()
+    problems = [c.message for c in reported.conditions or () if (c.type, c.status) == (ConditionType.STALLED, "True")]
     if output is not Format.TEXT:
         document = found.dump() if found else {"total": 0, "steps": []}
+        document |= {"stalled": problems[0]} if problems else {}
+        document |= {"warnings": list(reported.warnings)} if reported.warnings else {}
         if recipes:
             document["newerRecipes"] = [newer.dump() for newer in recipes]
         emit(document, output)
         return found.total if found else 0
     name = body["metadata"]["name"]
+    notes = [*(f"stalled: {text}" for text in problems), *(f"warning: {text}" for text in reported.warnings or ()), *recipe_lines(recipes)]
     if found is None:
-        show([f"plan for {name}: nothing to do", *recipe_lines(recipes)])
+        show([f"plan for {name}: {'no step can run' if problems else 'nothing to do'}", *notes])
         return 0
     rows = [[step.host or "cluster", step.phase, planned(step)] for step in found.steps]
     more = [f"  … and {found.total - len(rows)} more"] if found.total > len(rows) else []
-    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more, *recipe_lines(recipes)])
+    show([f"plan for {name}: {found.total} steps", *columns(rows, "  "), *more, *notes])
     return found.total
 
 
@@ -170,9 +174,17 @@ def kubeconfig(context: Context, management: ManagementOptions, cluster: str | N
     return _ask(context, management, read)
 
 
-def retry(context: Context, management: ManagementOptions, cluster: str | None, lost: Mapping[str, str]) -> None:
-    """Annotates the object. The operator then retries failed steps at once, and releases `lost` hosts (machine IDs by host name)."""
-    where = annotate(context, management, cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))}, lost)
+def retry(
+    context: Context, management: ManagementOptions, cluster: str | None, lost: Mapping[str, str], acknowledged: Sequence[str] = ()
+) -> None:
+    """Annotates the object. The operator then retries failed steps at once, and releases `lost` hosts (machine IDs by host name).
+
+    `acknowledged`: hosts that may leave with their data.
+    """
+    annotations = {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))}
+    if acknowledged:
+        annotations[ACKNOWLEDGE_DATA_ANNOTATION] = ",".join(acknowledged)
+    where = annotate(context, management, cluster, annotations, lost)
     print_message(f"asked the operator to retry {where} now")
 
 
