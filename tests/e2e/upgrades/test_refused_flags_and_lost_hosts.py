@@ -95,10 +95,14 @@ def refuse_the_upgrade(here):
     cluster, machines = here.cluster(), here.site.lab.machines
 
     def what_runs():
-        script = "crictl ps -q | sort; systemctl show -p MainPID kubelet containerd; kubelet --version"
+        script = "crictl ps | awk '{ print $1, $(NF-1) }' | sort; systemctl show -p MainPID kubelet containerd; kubelet --version"
         nodes = {node["metadata"]["name"]: node["spec"] for node in cluster.get("nodes")["items"]}
-        return nodes, {name: machine.exec(script).stdout for name, machine in machines.items()}
+        return nodes, {name: machine.exec(script).stdout.decode().splitlines() for name, machine in machines.items()}
 
+    def ending_pods():
+        return [pod for pod in cluster.get("pods", "-A")["items"] if "deletionTimestamp" in pod["metadata"]]
+
+    wait_for("the pod of CoreDNS that was moved to end", lambda: not ending_pods(), 120)
     cluster.kubectl("wait", "-A", "pods", "--all", "--for=condition=Ready", "--timeout=180s", timeout=240)
     cluster.kubectl("get", "--raw", f"/apis/{BETA}/validatingadmissionpolicies")
     before, jobs = what_runs(), {name: len(journal(machine)) for name, machine in machines.items()}

@@ -146,7 +146,9 @@ async def test_a_chart_with_another_digest_than_its_index_states_is_refused(upst
 
 
 @pytest.mark.parametrize(
-    ("packed", "message"), [(b"<html>Sign in</html>", "no tar archive"), (gzip.compress(files({"a/b": ""})), "no readable Chart.yaml")]
+    ("packed", "message"),
+    [(b"<html>Sign in</html>", "no tar archive"), (gzip.compress(files({"a/b": ""})), "no readable Chart.yaml")],
+    ids=["a page", "another archive"],
 )
 async def test_a_file_that_is_no_chart_is_refused(upstream, mirrored, packed, message):
     upstream.add_chart(REPOSITORY, "web", "1.2.3", packed)
