@@ -121,7 +121,6 @@ def test_they_work_from_a_bundle_and_outlast_a_lost_host_and_an_upgrade(site, tm
     cluster = Cluster(here.kubeconfig("default"))
     status = json.loads(here.cli("status", "-o", "json", "--state", str(here.folder / "state")).stdout)["status"]
     assert states(status) == dict.fromkeys(ALL, "Ready")
-    assert cluster.kubectl("top", "nodes"), "Ready means that it answers"
     apply(cluster, APPLICATION)
     write_data(cluster)
     assert_working(cluster, address)

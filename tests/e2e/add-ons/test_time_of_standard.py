@@ -1,6 +1,7 @@
 """What `--with standard` adds to the creation of one control-plane host and two workers."""
 
 import time
+from functools import partial
 
 import pytest
 
@@ -8,6 +9,7 @@ from labkit.add_ons import STANDARD, pretend_queue
 from labkit.built_in import mirror_of
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
+from labkit.product import wait_for
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(3600)]
@@ -26,8 +28,11 @@ def test_standard_adds_at_most_20_seconds(site, tmp_path, limit):
             began = time.monotonic()
             here.cli("run", f"kubernetes:{KUBERNETES}", *add_ons, *hosts, "--name", name, "--key", str(here.key), *common)
             seconds[name] = time.monotonic() - began
-            has_metrics = bool(Cluster(here.kubeconfig(name)).kubectl("top", "nodes", check=False))
-            assert has_metrics == bool(add_ons)
+            top = partial(Cluster(here.kubeconfig(name)).kubectl, "top", "nodes", check=False)
+            if add_ons:
+                wait_for("the second scrape of metrics-server", top, 45, every=1)
+            else:
+                assert not top()
             here.lab.down()
     print(seconds)  # noqa: T201 - the figure for docs/performance.md
     limit(seconds["standard"] - seconds["bare"], 20, "standard")

@@ -307,7 +307,9 @@ def test_check_covers_the_add_ons(image, upstream: Upstream) -> None:
 
 
 def test_a_bundle_with_add_ons_serves_them_without_any_source(image, upstream: Upstream) -> None:
-    bundled = digests(image("bundle", KUBERNETES, "--with=standard,metallb", "--with=traefik", "--file=site.tar"))
+    bundled = digests(
+        image("bundle", KUBERNETES, "cilium:v1.20.5", "--network=flannel", "--with=standard,metallb", "--with=traefik", "--file=site.tar")
+    )
     assert sorted(name for name, _ in bundled) == sorted([KUBERNETES, FLANNEL, *ADD_ON_CONTAINERS])
     upstream.requests.clear()
     for ref in ADD_ON_CONTAINERS:
