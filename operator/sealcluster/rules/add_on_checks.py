@@ -25,7 +25,8 @@ from sealcluster.rules.kubeadm_inputs import cluster_inputs
 def check_application(view: ClusterView, image: ImageInfo) -> None:
     """Raise TerminalError if what the spec asks of this application cannot be done."""
     entry = view.spec.image(image.name)
-    assert entry is not None
+    if entry is None:
+        return
     path = f"spec.images[{view.spec.images.index(entry)}]"
     if entry.is_removed:
         _check_removal(view, image, path)

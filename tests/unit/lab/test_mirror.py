@@ -64,5 +64,5 @@ def test_a_tag_is_a_list_of_architectures_with_gzip_layers(get):
 
 
 def test_an_unknown_image_is_refused():
-    with pytest.raises(LabError, match="it has only kubernetes:VERSION and flannel:v"):
+    with pytest.raises(LabError, match="it has only kubernetes:VERSION, flannel:v"):
         prepare("calico:v3")
