@@ -183,6 +183,7 @@ async def test_the_objects_of_the_pod_network_are_read(workload: KubeWorkload, c
         dns_address=service["spec"]["clusterIP"],
         dns_pods=(("100.64.1.2", "w1"),),
         dns_has_policies=True,
+        ignored_policy="kube-system/deny",
     )
 
 
