@@ -1180,6 +1180,167 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
                 default: {}
+              apiServer:
+                description: The API server's files for authentication (OIDC), the audit log and admission, from Secrets or
+                  ConfigMaps.
+                properties:
+                  authenticationFrom:
+                    description: Secret or ConfigMap with an AuthenticationConfiguration, for logins with OIDC. Needs Kubernetes
+                      v1.30 or newer.
+                    properties:
+                      secretKeyRef:
+                        description: Key of a Secret. Only root can read the resulting file on the hosts.
+                        properties:
+                          name:
+                            description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
+                          key:
+                            description: Key in the Secret or ConfigMap.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
+                        required:
+                        - key
+                        - name
+                        type: object
+                      configMapKeyRef:
+                        description: Key of a ConfigMap.
+                        properties:
+                          name:
+                            description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
+                          key:
+                            description: Key in the Secret or ConfigMap.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
+                        required:
+                        - key
+                        - name
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: needs exactly one of secretKeyRef and configMapKeyRef
+                      rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                  auditPolicyFrom:
+                    description: Secret or ConfigMap with the Policy of the audit log. It replaces the policy of the image
+                      or of SealCluster.
+                    properties:
+                      secretKeyRef:
+                        description: Key of a Secret. Only root can read the resulting file on the hosts.
+                        properties:
+                          name:
+                            description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
+                          key:
+                            description: Key in the Secret or ConfigMap.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
+                        required:
+                        - key
+                        - name
+                        type: object
+                      configMapKeyRef:
+                        description: Key of a ConfigMap.
+                        properties:
+                          name:
+                            description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
+                          key:
+                            description: Key in the Secret or ConfigMap.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
+                        required:
+                        - key
+                        - name
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: needs exactly one of secretKeyRef and configMapKeyRef
+                      rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                  admissionFrom:
+                    description: Secret or ConfigMap with an AdmissionConfiguration, for example with the defaults of Pod
+                      Security.
+                    properties:
+                      secretKeyRef:
+                        description: Key of a Secret. Only root can read the resulting file on the hosts.
+                        properties:
+                          name:
+                            description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
+                          key:
+                            description: Key in the Secret or ConfigMap.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
+                        required:
+                        - key
+                        - name
+                        type: object
+                      configMapKeyRef:
+                        description: Key of a ConfigMap.
+                        properties:
+                          name:
+                            description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                              message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                                or digit
+                          key:
+                            description: Key in the Secret or ConfigMap.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                              message: must consist of letters, digits, '-', '_' and '.'
+                        required:
+                        - key
+                        - name
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: needs exactly one of secretKeyRef and configMapKeyRef
+                      rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                type: object
               certificates:
                 description: Lifetime and names of the control plane's certificates.
                 properties:

@@ -1,5 +1,6 @@
 """The names of `sealcluster.api`."""
 
+from sealcluster.api.api_server import ApiServer
 from sealcluster.api.base import ApiModel
 from sealcluster.api.cluster import (
     ACCEPT_ANNOTATION,
@@ -95,6 +96,7 @@ __all__ = [
     "AddOnStatus",
     "AddressingStyle",
     "ApiModel",
+    "ApiServer",
     "ApplicationMode",
     "Approval",
     "Backup",

@@ -5,6 +5,7 @@ from typing import Annotated, ClassVar
 
 from pydantic import Field
 
+from sealcluster.api.api_server import ApiServer, FileType
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.etcd import Etcd
 from sealcluster.api.hosts import Host
@@ -125,6 +126,9 @@ class SealClusterSpec(ApiModel):
     kubeadm: KubeadmDocuments = KubeadmDocuments()
     """Your own kubeadm, kubelet and kube-proxy configuration, merged over SealCluster's defaults."""
 
+    api_server: ApiServer | None = None
+    """The API server's files for authentication (OIDC), the audit log and admission, from Secrets or ConfigMaps."""
+
     certificates: Certificates = Certificates()
     """Lifetime and names of the control plane's certificates."""
 
@@ -165,6 +169,11 @@ class SealClusterSpec(ApiModel):
         """Returns the entry of `images` with this name, or None."""
         return next((image for image in self.images if image.name == name), None)
 
+    def api_server_places(self) -> dict[FileType, tuple[str, str, str]]:
+        """Returns kind, name and key of the text of each file in `api_server`."""
+        sources = self.api_server.sources if self.api_server is not None else {}
+        return {file: source.place for file, source in sources.items()}
+
     def referenced_objects(self) -> tuple[tuple[str, str], ...]:
         """Returns kind and name of each Secret and ConfigMap that the spec refers to, without duplicates."""
         secrets: list[SecretRef | KeyRef | None] = [*self.pull_secret_refs]
@@ -185,6 +194,7 @@ class SealClusterSpec(ApiModel):
         found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
         servers = (server for registry in self.registries or () for server in (registry, *registry.mirrors))
         found += [place for server in servers for place in server.places]
+        found += self.api_server_places().values()
         if self.rollout.task is not None:
             reference = self.rollout.task.config_map_key_ref
             found.append(("ConfigMap", str(reference.name), str(reference.key)))

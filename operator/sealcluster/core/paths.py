@@ -20,6 +20,9 @@ API_SERVER_MANIFEST = "kube-apiserver.yaml"
 ETCD_MANIFEST = "etcd.yaml"
 """The directory of static pods, and two of its files."""
 
+API_SERVER_FILES = "/etc/kubernetes/pki/api-server"
+"""Directory with the files of `spec.apiServer`. API servers mount its parent anyway."""
+
 
 def cluster_dir(cluster: str) -> str:
     """Directory of one cluster below sealos' data root."""

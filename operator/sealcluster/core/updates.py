@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from sealcluster import api
+from sealcluster.core.api_server_files import digests, present_digests, wanted_files
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
@@ -21,6 +22,7 @@ from sealcluster.core.journal_steps import (
     UPGRADE_JOB,
 )
 from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 
 
@@ -63,6 +65,21 @@ class Updates:
         return digest_items(self.spec_settings.items())
 
     @cached_property
+    def api_server_files(self) -> Mapping[str, File]:
+        """The files of `spec.apiServer`, by the flag that names them."""
+        return wanted_files(self.view.spec, self.view.config_texts)
+
+    @cached_property
+    def control_plane_settings(self) -> str:
+        """Identity of the settings together with these files."""
+        paths = [file.path for file in self.api_server_files.values()]
+        return digest(self.settings, *paths) if paths else self.settings
+
+    def settings_of(self, host: HostView) -> str:
+        """Identity of the settings that this host needs. The API server's files do not concern workers."""
+        return self.control_plane_settings if host.is_control_plane else self.settings
+
+    @cached_property
     def unconfigured(self) -> frozenset[str]:
         """Joined hosts that have other settings than the spec's."""
         joined_with = digest_items((path, self.view.state.made_from.get(path, value)) for path, value in self.spec_settings.items())
@@ -74,9 +91,17 @@ class Updates:
             # A restore has replaced the static pods, and with them the settings.
             lost = RETURN_JOB in host.facts.journal and not host.facts.after(SETTINGS_JOB, RETURN_JOB)
             lost |= host.foreign and entry is None and bool(self.view.images)  # it has another tool's defaults
-            if lost or (joined_with if entry is None else entry.digest if entry.state == "done" else "") != self.settings:
+            configured = joined_with == self.settings if entry is None else host.done(SETTINGS_JOB, self.settings_of(host))
+            if lost or not configured or (host.is_control_plane and self._has_other_api_server_files(host.facts)):
                 found.add(host.name)
         return frozenset(found)
+
+    def _has_other_api_server_files(self, facts: HostFacts) -> bool:
+        """True if a file of the spec is missing or changed on a control-plane host, or if the host has joined with others."""
+        wanted, present = digests(self.api_server_files), present_digests(facts)
+        if SETTINGS_JOB not in facts.journal:
+            return present != wanted
+        return not wanted.items() <= present.items()  # former files stay for the return to an earlier version
 
     @cached_property
     def outdated_control_plane(self) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy
+from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
@@ -140,7 +141,9 @@ class Observer(Knowledge):
             )
             texts = True
             for place in self._texts():
-                self.config_texts[place] = await self.ports.management.text(*place)
+                text = await self.ports.management.text(*place)
+                check_text(self.desired.spec, place, text)
+                self.config_texts[place] = text
         except TransientError as error:
             if self.pki is None or any(place not in self.config_texts for place in self._texts()):
                 raise  # nobody may decide without records that were never read

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Kind
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.backoff import CREDENTIAL_REASONS
@@ -98,7 +99,8 @@ class Polling:
         busy = not self._scheduler.idle or watching or (view.initialized and not view.healthy)
         if busy and self.settling(view.monotonic):
             return POLL
-        due = [f.retry_at for f in self._observer.failures.values()] + [
+        held = _waiting_for_people(plans)  # their retries stay due, and would keep the loop at its quickest pace
+        due = [f.retry_at for key, f in self._observer.failures.items() if key not in held] + [
             o.retry_at for o in self._observer.observations.values() if o.error is not None
         ]
         seconds = min((d - view.monotonic for d in due), default=RESYNC)
@@ -152,6 +154,12 @@ class Polling:
             if problem.excludes:
                 found |= {h.name for h in view.desired if not h.claimed} if problem.cluster else {problem.host}
         return found & self._observer.observations.keys()
+
+
+def _waiting_for_people(plans: Mapping[str, PhasePlan]) -> set[str]:
+    """Return the keys of the actions that wait for a person."""
+    actions = (action for plan in plans.values() for action in plan.actions)
+    return {action.key for action in actions if action.awaited is not None and action.awaited.kind is Kind.PERSON}
 
 
 def _watched(view: ClusterView, plans: Mapping[str, PhasePlan]) -> set[str]:

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.registries import Place
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock, Management
 
@@ -23,9 +24,11 @@ log = logging.getLogger("sealcluster.engine")
 class ReferenceWatch:
     """Knows the versions that the last attempt used."""
 
-    def __init__(self, management: Management, clock: Clock) -> None:
+    def __init__(self, management: Management, clock: Clock, texts: Mapping[Place, str]) -> None:
         self._management = management
         self._clock = clock
+        self._texts = texts
+        """What the engine has read last."""
         self._known: dict[tuple[str, str], str] = {}
 
     async def used(self, spec: SealClusterSpec) -> None:
@@ -48,11 +51,18 @@ class ReferenceWatch:
     async def _changed(self, spec: SealClusterSpec) -> bool:
         names = (*_pulling(spec), *dict.fromkeys(place[:2] for place in spec.referenced_texts()))
         found = dict(zip(names, await asyncio.gather(*(self._management.stamp(*name) for name in names)), strict=True))
-        changed = any(
-            self._known.get(name) != stamp for name, stamp in found.items()
-        )  # an unknown version may be newer than the one that was read
+        # An unknown version may be newer than the one that was read.
+        changed = {name for name, stamp in found.items() if self._known.get(name) != stamp}
         self._known = found
-        return changed
+        # For the API server's files, the text decides: a needless retry of refused ones would stop an API server.
+        files = spec.api_server_places().values()
+        others = (*_pulling(spec), *(place[:2] for place in spec.referenced_texts() if place not in files))
+        if not changed.isdisjoint(others):
+            return True
+        for place in files:
+            if place[:2] in changed and await self._management.text(*place) != self._texts.get(place):
+                return True
+        return False
 
 
 def _pulling(spec: SealClusterSpec) -> tuple[tuple[str, str], ...]:

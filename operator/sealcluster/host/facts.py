@@ -11,6 +11,7 @@ from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
 from sealcluster.core.needs import USUAL, USUAL_COMMANDS
 from sealcluster.core.ops import Value
+from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
@@ -162,6 +163,7 @@ def _crash(lines: list[str]) -> str:
 def _files(managed: list[str], digests: list[str], query: FactsQuery) -> dict[str, ManagedFile]:
     actual = {"/" + line[66:]: line[:64] for line in digests}
     found = {path: ManagedFile("", actual.get(path)) for path in query.files}
+    found |= {path: ManagedFile("", digest) for path, digest in actual.items() if path.startswith(f"{API_SERVER_FILES}/")}
     found |= {line[66:]: ManagedFile(line[:64], actual.get(line[66:])) for line in managed if len(line) > 66}
     return found
 

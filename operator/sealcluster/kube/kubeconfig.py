@@ -32,6 +32,8 @@ class PublishedKubeconfig:
     authority: str
     certificate: str
     key: str = field(repr=False)
+    server: str
+    """The URL that the text names. The operator never connects to it."""
 
 
 def read_published(text: str, source: str) -> PublishedKubeconfig:
@@ -48,6 +50,7 @@ def read_published(text: str, source: str) -> PublishedKubeconfig:
         authority=cluster["certificate-authority-data"],
         certificate=user["client-certificate-data"],
         key=user["client-key-data"],
+        server=cluster["server"],
     )
 
 

@@ -28,7 +28,7 @@ from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, static_files
-from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
@@ -152,7 +152,7 @@ class InitControlPlane(Phase):
         config = render_init(cluster_inputs(view), node_inputs(view, host)).encode()
         op = KubeadmInit(
             config,
-            static_files(view, host),
+            (*static_files(view, host), *api_server_files(view)),
             paths.cluster_dir(view.name),
             hardened=view.state.hardened,
             snapshot=snapshot,

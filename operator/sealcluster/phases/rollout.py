@@ -21,16 +21,16 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, ROOTFS_FILES_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
-from sealcluster.core.ops import Guest, Job, KubeadmConfigure, PatchEtcd, PutFiles, ReconnectClients
+from sealcluster.core.ops import FILES_REFUSED, Guest, Job, PatchEtcd, PutFiles, ReconnectClients
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
+from sealcluster.phases.steps.configure import configure
 from sealcluster.phases.steps.conversion import convert, prepare
 from sealcluster.phases.steps.upgrade import upgrade
-from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules import waits
 from sealcluster.rules.add_on_checks import obstacles_to_upgrade
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
@@ -41,7 +41,7 @@ from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd_versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address
-from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs, patches
+from sealcluster.rules.kubeadm_inputs import patches
 from sealcluster.rules.kubernetes_versions import (
     needs_kubeadm,
     next_intermediate,
@@ -88,11 +88,10 @@ KUBE_PROXY_SETTINGS = ("spec.kubeadm.kubeProxy", "spec.network.proxyMode")
 _FAILURES = {
     RECONNECT_JOB: Reason.HOST_CHANGE_FAILED,
     ETCD_PATCH_JOB: Reason.KUBEADM_UPGRADE_FAILED,
-    SETTINGS_JOB: Reason.SETTINGS_FAILED,
     TASK_JOB: Reason.TASK_FAILED,
     REBOOT_JOB: Reason.REBOOT_FAILED,
 }
-"""By journal step, for all jobs but the scripts of the images."""
+"""By journal step, for all jobs but the settings and the scripts of the images."""
 
 
 class Rollout(Phase):
@@ -158,7 +157,7 @@ class Rollout(Phase):
             elif needs_drain(view, host):
                 yield Action(self.name, DRAIN, host.name, why, waiting_for, drains=True)
             else:
-                yield Action(self.name, CONFIGURE, host.name, why, waiting_for, job=SETTINGS_JOB)
+                yield self._settings(view, host, why, waiting_for)
 
     def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> list[Problem]:
         """Why no further update may begin."""
@@ -247,7 +246,7 @@ class Rollout(Phase):
             waiting_for = "" if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, UPGRADE, host.name, BEGUN, waiting_for, job=UPGRADE_JOB)
         if needs_settings(view, host) and settings_stored(view, host):
-            return Action(self.name, CONFIGURE, host.name, BEGUN, job=SETTINGS_JOB)
+            return self._settings(view, host, BEGUN)
         if updating:
             return self._script(view, host)
         job = next_job(view, host)
@@ -258,6 +257,16 @@ class Rollout(Phase):
             return Action(self.name, REBOOT, host.name, os_work(view, host), waiting_for, job=REBOOT_JOB)
         ended = "maintenance" if host.entry and host.entry.drained == MAINTENANCE else "update"
         return Action(self.name, UNCORDON, host.name, f"its {ended} has ended", _reason_not_to_uncordon(view, host), watch=(host.name,))
+
+    def _settings(self, view: ClusterView, host: HostView, why: str, waiting_for: str = "") -> Action:
+        """Return the action that applies the settings. Refused files are tried again only on request: each try stops the API server."""
+        has_files = host.is_control_plane and view.updates.api_server_files
+        texts = view.updates.control_plane_settings if has_files else ""  # so that a failure does not count for other texts
+        action = Action(self.name, CONFIGURE, host.name, why, waiting_for, subject=texts, job=SETTINGS_JOB)
+        failure = view.failures.get(action.key)
+        if failure is not None and failure.exit_code == FILES_REFUSED:
+            return replace(action, waiting_for=waits.for_person("other settings, or a request to retry", host.name))
+        return action
 
     def _script(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that runs the host's next script. A conversion that has failed is repeated only on request."""
@@ -289,15 +298,21 @@ class Rollout(Phase):
             await upgrade(context, view, host)
         elif action.type is UPGRADE_CONTROL_PLANE:
             await upgrade(context, view, host, next(i for i in stages(view, host) if i.version == action.subject))
+        elif action.type is CONFIGURE:
+            await configure(context, view, host)
         elif action.type is UNCORDON:
-            if host.entry is not None and host.entry.drained:
-                await executor.update_state(lambda state: state.with_drained(host.name, ""))
-            if cordoned(view, host):
-                await executor.workload.set_unschedulable(host.name, value=False)
+            await self._uncordon(context, view, host)
         elif action.type is RUN and host.foreign:
             await convert(context, host, script_job(view, host, action.subject, joined=True))
         elif (job := _job(view, host, action)) is not None:
             await executor.run(host.name, job, reason=Reason.SCRIPT_FAILED if action.type is RUN else _FAILURES[job.step])
+
+    @staticmethod
+    async def _uncordon(context: Context, view: ClusterView, host: HostView) -> None:
+        if host.entry is not None and host.entry.drained:
+            await context.executor.update_state(lambda state: state.with_drained(host.name, ""))
+        if cordoned(view, host):
+            await context.executor.workload.set_unschedulable(host.name, value=False)
 
     @staticmethod
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
@@ -342,10 +357,6 @@ def _job(view: ClusterView, host: HostView, action: Action) -> Job | None:
         return Job(RECONNECT_JOB, digest(view.state.cluster_id), ReconnectClients(api_address(view, host)), timeout=120)
     if action.type is PATCH_ETCD:
         return Job(ETCD_PATCH_JOB, digest(action.subject), PatchEtcd(action.subject, host.name), timeout=900)
-    if action.type is CONFIGURE:
-        config = render_init(cluster_inputs(view), node_inputs(view, host)).encode() if host.is_control_plane else b""
-        configure = KubeadmConfigure(paths.rootfs(view.name), host.name, config, view.state.hardened, patches(view, host))
-        return Job(SETTINGS_JOB, view.updates.settings, configure, timeout=900)
     return script_job(view, host, action.subject, joined=True) if action.type is RUN else next_job(view, host)
 
 

@@ -1,10 +1,19 @@
-"""Creates the admin kubeconfig of a new cluster. It is self-contained and needs no names that only the cluster's hosts can resolve."""
+"""Creates the kubeconfigs of a cluster. They are self-contained and need no names that only the cluster's hosts can resolve."""
 
 from __future__ import annotations
 
 import base64
+from typing import NamedTuple
 
 import yaml
+
+
+class Access(NamedTuple):
+    """How a client reaches and verifies an API server."""
+
+    server: str
+    tls_server_name: str
+    ca_pem: str
 
 
 def admin_kubeconfig(cluster: str, server: str, tls_server_name: str, ca_pem: str, certificate_pem: str, key_pem: str) -> str:
@@ -13,7 +22,11 @@ def admin_kubeconfig(cluster: str, server: str, tls_server_name: str, ca_pem: st
     `server` is the URL of one healthy control-plane host, by address. `tls_server_name` is the control-plane endpoint, which every
     API server's certificate contains. So any control-plane host, including one that joins later, can replace `server`.
     """
-    user = f"{cluster}-admin"
+    return kubeconfig(cluster, Access(server, tls_server_name, ca_pem), f"{cluster}-admin", certificate_pem, key_pem)
+
+
+def kubeconfig(cluster: str, access: Access, user: str, certificate_pem: str, key_pem: str) -> str:
+    """Return the YAML of a kubeconfig for this user. It contains the private key."""
     context = f"{user}@{cluster}"
     document = {
         "apiVersion": "v1",
@@ -22,9 +35,9 @@ def admin_kubeconfig(cluster: str, server: str, tls_server_name: str, ca_pem: st
             {
                 "name": cluster,
                 "cluster": {
-                    "server": server,
-                    "tls-server-name": tls_server_name,
-                    "certificate-authority-data": _base64(ca_pem),
+                    "server": access.server,
+                    "tls-server-name": access.tls_server_name,
+                    "certificate-authority-data": _base64(access.ca_pem),
                 },
             }
         ],

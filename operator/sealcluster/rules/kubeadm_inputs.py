@@ -8,6 +8,7 @@ from dataclasses import replace
 from sealcluster.api import duration
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
+from sealcluster.core.ops import File
 from sealcluster.core.ports import CertificatePolicy, NodeIdentity
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import choose_proxy_mode
@@ -48,6 +49,7 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
         image_service_endpoint=env.get("SEALOS_SYS_IMAGE_ENDPOINT"),
         audit=view.state.hardened or image_has_audit_policy(view),
         hardened=view.state.hardened,
+        api_server_files={flag: file.path for flag, file in view.updates.api_server_files.items()},
         image_documents=parse_documents(image_text, f"{rootfs.name if rootfs else ''}:{KUBEADM_FILE}")
         if image_text
         else KubeadmDocuments(),
@@ -59,6 +61,11 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
             kube_proxy=dict(user.kube_proxy),
         ),
     )
+
+
+def api_server_files(view: ClusterView) -> tuple[File, ...]:
+    """Return the files of `spec.apiServer`, which the configuration from `cluster_inputs` names."""
+    return tuple(view.updates.api_server_files.values())
 
 
 def image_has_audit_policy(view: ClusterView) -> bool:

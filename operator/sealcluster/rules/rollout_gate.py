@@ -28,7 +28,7 @@ def plan_digest(view: ClusterView) -> str:
     for arch, revision in sorted(view.updates.revisions.items()):
         last = view.destinations.get(arch)  # one approval covers all stages of the way to a version
         parts += [arch, Revision(tuple(last if last and i.type == "rootfs" else i for i in revision.images)).digest]
-    return digest(*parts, view.updates.settings, task_text(view) or "", *_file_settings(view))[:SHORT]
+    return digest(*parts, view.updates.control_plane_settings, task_text(view) or "", *_file_settings(view))[:SHORT]
 
 
 def _file_settings(view: ClusterView) -> Iterator[str]:

@@ -27,9 +27,8 @@ def update_begun(view: ClusterView, host: HostView) -> bool:
     if needs_drain(view, host):
         return False
     settings = host.facts.journal.get(SETTINGS_JOB) if host.facts is not None else None
-    configuring = (
-        needs_settings(view, host) and settings is not None and settings.digest == view.updates.settings and settings_stored(view, host)
-    )
+    attempted = settings is not None and settings.digest == view.updates.settings_of(host)
+    configuring = needs_settings(view, host) and attempted and settings_stored(view, host)
     drained = host.entry is not None and bool(host.entry.drained)
     return host.name in view.updates.updating or configuring or drained or cordoned(view, host)
 
@@ -55,7 +54,7 @@ def earlier_update_failed(view: ClusterView, host: HostView) -> bool:
     journal = host.facts.journal
     updated = UPDATE_JOB not in journal or (host.done(INIT_SCRIPT) and host.facts.after(INIT_SCRIPT, UPDATE_JOB))
     return not updated or (
-        SETTINGS_JOB in journal and not host.done(SETTINGS_JOB) and journal[SETTINGS_JOB].digest != view.updates.settings
+        SETTINGS_JOB in journal and not host.done(SETTINGS_JOB) and journal[SETTINGS_JOB].digest != view.updates.settings_of(host)
     )
 
 

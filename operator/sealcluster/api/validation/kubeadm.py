@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from sealcluster.api.api_server import AUTHENTICATION
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.scalars import is_certificate_name
 from sealcluster.api.spec import SealClusterSpec
@@ -60,6 +61,16 @@ def kubeadm_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         yield from _etcd_errors(document, path)
         yield from _patches_errors(document, path)
         yield from _value_errors(document, path)
+
+
+def api_server_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields an error for each flag of the API server that a file in spec.apiServer replaces."""
+    flags = spec.kubeadm.api_server_flags
+    for file in spec.api_server_places():
+        replaced = [flag for flag in flags if flag == file.flag or (file is AUTHENTICATION and flag.startswith("oidc-"))]
+        if replaced:
+            why = f"cannot be combined with {', '.join(replaced)} in spec.kubeadm.cluster.apiServer.extraArgs: remove one of the two"
+            yield FieldError(f"spec.apiServer.{file.field}", why)
 
 
 def certificate_name_errors(names: Iterable[object], path: str) -> Iterator[FieldError]:

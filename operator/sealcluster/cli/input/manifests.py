@@ -14,6 +14,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
 from sealcluster.cli.input.variables import overridden_variables
+from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import TerminalError
 from sealcluster.kube.secret_data import IDENTITY
 from sealcluster.render.kubeadm.value_types import unknown_fields
@@ -62,7 +63,11 @@ def read_manifests(path: Path) -> Manifests:
             )
     if len(clusters) != 1:
         raise _invalid(f"reading {source}: it contains {len(clusters) or 'no'} SealClusters, expected one")
-    return Manifests(validated(clusters[0]), referenced)
+    cluster = validated(clusters[0])
+    for kind, name, key in cluster.spec.api_server_places().values():
+        if key in referenced.get((kind, name), {}):  # otherwise an earlier manifest may have brought it
+            check_text(cluster.spec, (kind, name, key), referenced[kind, name][key])
+    return Manifests(cluster, referenced)
 
 
 def validated(document: Mapping[str, Any]) -> SealCluster:

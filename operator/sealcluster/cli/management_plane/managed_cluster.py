@@ -24,6 +24,7 @@ from sealcluster.cli.state import handover
 from sealcluster.cli.state.records import cluster_names
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.evidence import Evidence
+from sealcluster.core.ports import PKI
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.status.conditions import moment, timestamp
 from sealcluster.status.display import planned
@@ -166,6 +167,17 @@ def kubeconfig(context: Context, management: ManagementOptions, cluster: str | N
                 remedy="wait until the control plane runs; the operator then creates it",
             )
         return found
+
+    return _ask(context, management, read)
+
+
+def authorities(context: Context, management: ManagementOptions, cluster: str | None) -> tuple[str, PKI | None]:
+    """Returns the name of the cluster, and its certificate authorities from their Secrets."""
+    from sealcluster.kube.management import KubeManagement  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    async def read(client: KubeClient, namespace: str) -> tuple[str, PKI | None]:
+        name = str((await find_object(client, namespace, cluster))["metadata"]["name"])
+        return name, await KubeManagement(client, namespace, name).load_pki()
 
     return _ask(context, management, read)
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
-from sealcluster.core.ops.inputs import Inputs, Value, word
+from sealcluster.core.ops.inputs import File, Inputs, Value, word
 
 
 @operation(script="op_etcd_member", repeatable=False, secrets={}, unit="")
@@ -160,8 +160,10 @@ class RefreshConfiguration(Op):
     """Also apply kube-proxy and CoreDNS."""
     parts: tuple[str, ...] = ()
     """Parts in the store with a kubeadm to use instead of the installed one."""
+    files: tuple[File, ...] = ()
+    """The API server's files that the configuration names."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = {"root": self.root, "node": self.node, "version": self.version}
         inputs = Inputs({**values, "addons": self.addons, "parts": self.parts})
-        return inputs.put("in/ca", one_line(self.ca)).put("in/config", self.config)
+        return inputs.put("in/ca", one_line(self.ca)).put("in/config", self.config).put_files(self.files)

@@ -9,6 +9,8 @@ from sealcluster.core.ops.inputs import File, Inputs, Value, word, words
 
 DISCOVERY_FILE = "in/discovery"
 """Path of `KubeadmJoin.discovery` in the job's directory."""
+FILES_REFUSED = 65
+"""Exit code of `KubeadmConfigure` if the API server did not start with its new files."""
 
 
 @operation(script="op_kubeadm_init", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
@@ -92,7 +94,7 @@ class KubeadmUpgrade(Op):
         return Inputs({**values, "parts": self.parts, "patches": self.patches, "images": ()})
 
 
-@operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in}, unit="")
+@operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in, "trial": tokens_in}, unit="")
 @dataclass(frozen=True, slots=True)
 class KubeadmConfigure(Op):
     """Apply changed kubeadm documents to a joined host: its static pods and its kubelet. Keeps certificates. Safe to repeat."""
@@ -106,11 +108,15 @@ class KubeadmConfigure(Op):
     """Then let only root read the kubelet's unit and configuration."""
     patches: str = ""
     """Directory on the host with the user's patches."""
+    files: tuple[File, ...] = ()
+    """The API server's files that the configuration names."""
+    trial: bytes = field(default=b"", repr=False)
+    """The ClusterConfiguration alone, if there are such files. The cluster stores it only once this host's API server runs with it.
+    Otherwise the former static pods come back, and the job ends with `FILES_REFUSED`."""
 
     def inputs(self) -> Inputs:
-        return Inputs({"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches}).put(
-            "in/config", self.config
-        )
+        inputs = Inputs({"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches})
+        return inputs.put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
 
 
 @operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")

@@ -19,7 +19,7 @@ from sealcluster.phases.base import Context
 from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.after_restore import Refresh, former_nodes, host_pods_digest
-from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.kubernetes_versions import kubeadm_parts
 
 REFRESH_JOB = "etcd-restore-refresh"
@@ -49,6 +49,7 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
         config,
         addons=Pending.ADDONS in refresh.parts,
         parts=parts,
+        files=api_server_files(view) if config else (),
     )
     await context.executor.run(host.name, Job(REFRESH_JOB, identity, op, timeout=300), reason=Reason.RESTORE_FAILED)
     await _done(context, view, refresh.parts)

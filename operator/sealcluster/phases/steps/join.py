@@ -15,7 +15,7 @@ from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
 from sealcluster.rules.init_control_plane import static_files
-from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.load_balancer import HAPROXY, balancer, balancer_files
 from sealcluster.rules.names import JOIN_TIMEOUT, digest_role
 
@@ -40,7 +40,7 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
     inputs = cluster_inputs(view)
     config = render_join(inputs, node_inputs(view, host), discovery, control_plane=host.is_control_plane).encode()
     # kubelet starts static pods at once if they are there when it starts, otherwise up to 20 seconds later.
-    files = static_files(view, host) if host.is_control_plane else balancer_files(view, host)
+    files = (*static_files(view, host), *api_server_files(view)) if host.is_control_plane else balancer_files(view, host)
     role = "control-plane" if host.is_control_plane else "worker"
     server = f"https://{host.node_ip}:{inputs.endpoint_port}" if host.is_control_plane and inputs.minor >= LOCAL_API_SERVER_MINOR else ""
     # Until lvscare runs, packets to its address would leave the host.

@@ -90,8 +90,8 @@ def cluster_defaults(cluster: ClusterInputs) -> dict[str, Any]:
             ]
         },
     }
-    if cluster.audit:
-        _add_audit(document["apiServer"])
+    if cluster.has_audit_log:
+        _add_audit(document["apiServer"], has_policy_file=cluster.audit)
     return document
 
 
@@ -106,7 +106,7 @@ def api_server_sans(cluster: ClusterInputs) -> list[str]:
     return union(["127.0.0.1", cluster.endpoint_domain], vip, cluster.control_plane_addresses, cluster.extra_sans)
 
 
-def _add_audit(api_server: dict[str, Any]) -> None:
+def _add_audit(api_server: dict[str, Any], *, has_policy_file: bool) -> None:
     flags = {
         "audit-log-format": "json",
         "audit-log-maxage": "7",
@@ -116,18 +116,6 @@ def _add_audit(api_server: dict[str, Any]) -> None:
         "audit-policy-file": AUDIT_POLICY_PATH,
     }
     api_server["extraArgs"] += [{"name": name, "value": value} for name, value in flags.items()]
-    api_server["extraVolumes"] = [
-        {
-            "name": "audit-policy",
-            "hostPath": AUDIT_POLICY_PATH,
-            "mountPath": AUDIT_POLICY_PATH,
-            "readOnly": True,
-            "pathType": "File",
-        },
-        {
-            "name": "audit-log",
-            "hostPath": AUDIT_LOG_DIRECTORY,
-            "mountPath": AUDIT_LOG_DIRECTORY,
-            "pathType": "DirectoryOrCreate",
-        },
-    ]
+    policy = {"name": "audit-policy", "hostPath": AUDIT_POLICY_PATH, "mountPath": AUDIT_POLICY_PATH, "readOnly": True, "pathType": "File"}
+    log = {"name": "audit-log", "hostPath": AUDIT_LOG_DIRECTORY, "mountPath": AUDIT_LOG_DIRECTORY, "pathType": "DirectoryOrCreate"}
+    api_server["extraVolumes"] = [policy, log] if has_policy_file else [log]

@@ -54,6 +54,11 @@ def render_csr(cluster: ClusterInputs, node: NodeInputs) -> str:
     return dump(init_documents(cluster, node)[:2])
 
 
+def render_cluster(cluster: ClusterInputs, node: NodeInputs) -> str:
+    """Return the ClusterConfiguration of `render_init` alone."""
+    return dump(init_documents(cluster, node)[1:2])
+
+
 def render_join(cluster: ClusterInputs, node: NodeInputs, discovery: Discovery, *, control_plane: bool) -> str:
     """Return the file for `kubeadm join --config`. It contains the token, so keep it secret."""
     user = _user(cluster)

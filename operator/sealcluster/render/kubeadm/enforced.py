@@ -56,6 +56,8 @@ def enforce_cluster(document: dict[str, Any], user: dict[str, Any], cluster: Clu
         enforced["caCertificateValidityPeriod"] = go_duration(cluster.ca_validity)
     reject_conflicts(user, enforced, "spec.kubeadm.cluster")
     merged = merge(document, enforced)
+    if flags := [{"name": flag, "value": path} for flag, path in cluster.api_server_files.items()]:
+        merged = merge(merged, {"apiServer": {"extraArgs": flags}})
     api_server = merged.setdefault("apiServer", {})
     api_server["certSANs"] = union(api_server_sans(cluster), api_server.get("certSANs", []))
     return merged

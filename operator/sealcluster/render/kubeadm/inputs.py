@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, Literal
 
+from sealcluster.api.api_server import AUDIT_POLICY
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 
@@ -147,6 +148,8 @@ class ClusterInputs:
     """Enables the audit log, with the policy at /etc/kubernetes/audit-policy.yml."""
     hardened: bool = False
     """Adds the hardened defaults (`hardening`)."""
+    api_server_files: Mapping[str, str] = field(default_factory=dict)
+    """Paths of the files of spec.apiServer, by the flag that names them."""
     image_documents: KubeadmDocuments = KubeadmDocuments()
     """Documents of the image's etc/kubeadm.yml, read by `parse_documents`."""
     user_documents: KubeadmDocuments = KubeadmDocuments()
@@ -156,6 +159,11 @@ class ClusterInputs:
     def minor(self) -> int:
         """Kubernetes minor: 34 for v1.34.4."""
         return kubernetes_minor(self.kubernetes_version)
+
+    @property
+    def has_audit_log(self) -> bool:
+        """True if there is a policy for the audit log, from the spec or from elsewhere."""
+        return self.audit or AUDIT_POLICY.flag in self.api_server_files
 
     @property
     def endpoint(self) -> str:

@@ -1,6 +1,6 @@
 # Replaces all static pods of the control plane in one restart. kubeadm would restart etcd under the running API server and then wait for each pod in
 # turn, for three minutes. It still writes the manifests, into in/staged, and finds them in place when it upgrades.
-# Uses: kubeadm kubelet upgrade leave static_pods
+# Uses: kubeadm kubelet upgrade leave static_pods api_server_files
 
 cluster() {
 	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 20s -n kube-system "$@"
@@ -12,11 +12,18 @@ image_in() {
 
 # stage_static_pods [version]: lets $kubeadm write the manifests from the cluster's stored configuration, for this version or the stored one.
 stage_static_pods() {
+	cluster get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >in/stored || return 1
+	fetch_api_files in/stored
+	stage_from in/stored "$@"
+}
+
+# stage_from <ClusterConfiguration> [version]
+stage_from() {
 	endpoint=$(sed -n 's/^ *kubeadm.kubernetes.io\/kube-apiserver.advertise-address.endpoint: //p' "$pod_manifests/kube-apiserver.yaml")
-	[ -n "$endpoint" ] && cluster get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >in/stored && mkdir in/staged || return 1
+	[ -n "$endpoint" ] && rm -rf in/staged && mkdir in/staged || return 1
 	{
-		sed "${1:+s/^kubernetesVersion:.*/kubernetesVersion: $1/}" in/stored
-		printf -- '\n---\n%s\nkind: InitConfiguration\n' "$(grep '^apiVersion: ' in/stored)"
+		sed "${2:+s/^kubernetesVersion:.*/kubernetesVersion: $2/}" "$1"
+		printf -- '\n---\n%s\nkind: InitConfiguration\n' "$(grep '^apiVersion: ' "$1")"
 		printf 'localAPIEndpoint: {advertiseAddress: "%s", bindPort: %s}\n' "${endpoint%:*}" "${endpoint##*:}"
 		printf 'nodeRegistration: {name: "%s", criSocket: "unix:///run/containerd/containerd.sock"}\n' "$node"
 		[ -z "$patches" ] || printf "patches: {directory: '%s'}\n" "$(printf '%s' "$R$patches" | sed "s/'/''/g")"
@@ -96,7 +103,7 @@ pods_are_mirrored() {
 	return 1
 }
 
-# Puts the staged manifests in place, and the former ones back if the pods do not start.
+# Puts the staged manifests in place. If the pods do not start, puts the former ones back, sets `crashed` to the pod at fault, and fails.
 replace_static_pods() {
 	watching_pods exchange_static_pods && rm -f "$S/kubelet" && return
 	cause=$crashed
@@ -104,8 +111,8 @@ replace_static_pods() {
 	roll_back_pods || printf 'restoring the static pods failed: %s\n' "$(disk_usage "$R/etc")"
 	return_to_former_kubelet
 	systemctl start kubelet.service
-	[ -n "$cause" ] || fail "replacing the static pods: the control plane was not ready within 5 minutes; the former ones are back"
-	exit 1
+	[ -n "$cause" ] || printf 'replacing the static pods: the control plane was not ready within 5 minutes; the former ones are back\n' >&2
+	return 1
 }
 
 # upgrade_by_stages <argument>...: as upgrade_offline. If kubeadm cannot write the manifests ahead, it replaces the pods itself, or says what is wrong.
@@ -115,7 +122,7 @@ upgrade_by_stages() {
 		return
 	}
 	if stage_static_pods "${version-}" && { [ "$1" != apply ] || upgrade_offline "$@" --dry-run >in/checks 2>&1; }; then
-		replace_static_pods
+		replace_static_pods || exit
 		# The checks have passed. One of them starts a pod, and its result is ignored.
 		[ "$1" != apply ] || skipped_phases=preflight
 		upgrade_offline "$@" --etcd-upgrade=false

@@ -1,16 +1,40 @@
 # Applies changed documents of kubeadm to the host's static pods and its kubelet.
-# Uses: kubeadm kubelet leave staging upgrade
-# Inputs: root node hardened patches in/config
+# Uses: kubeadm kubelet leave staging upgrade api_server_files
+# Inputs: root node hardened patches in/config in/trial in/files
 
 # A phase that is run by its name ignores skipPhases.
 without_kube_proxy() {
 	grep -q -E '^ *- addon(/kube-proxy)?$' in/config || grep -A 1 '^proxy:' in/config | grep -q 'disabled: true' || lacks daemonset kube-proxy
 }
+
+# Starts this host's static pods with the new files before the cluster stores anything. So no host that joins or is upgraded gets a refused one.
+# A configuration that cannot be staged is left to kubeadm, which says what is wrong.
+try_api_files() {
+	stage_from in/trial || return 0
+	replace_static_pods && return
+	await_restart
+	remove_unused_api_files
+	[ "${crashed:-kube-apiserver}" = kube-apiserver ] || exit 1
+	exit 65
+}
+
+# A power cut during that trial may have left an API server that cannot start.
+undo_interrupted_trial() {
+	working=$S/manifests/kube-apiserver.yaml
+	[ -e "$S/restarting" ] && [ -e "$working" ] || return 0
+	[ "$(named_api_files "$working")" != "$(named_api_files "$pod_manifests/kube-apiserver.yaml")" ] || return 0
+	put_manifest "$working" kube-apiserver || fail "changing settings: restoring the API server's manifest failed: $(disk_usage "$R/etc")"
+}
+
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
+put_all "$R" || fail "changing settings: writing the API server's files failed: $(disk_usage "$R/etc")"
+undo_interrupted_trial
 await_restart
+[ ! -s in/trial ] || try_api_files
 if [ -s in/config ]; then
+	store_api_files in/config
 	as_node "$kubeadm" init phase upload-config all --config in/config || exit
 	without_kube_proxy || as_node "$kubeadm" init phase addon kube-proxy --config in/config || exit
 fi
@@ -18,6 +42,8 @@ fi
 upgrade_by_stages node || exit
 if [ -s in/config ]; then
 	rm -rf "$S/manifests/healthy" && keep_manifests || fail "changing settings: copying the static pod manifests failed"
+	delete_stored_api_files_except in/config
+	remove_unused_api_files
 fi
 [ -z "$hardened" ] || protect_node_files
 restart_kubelet

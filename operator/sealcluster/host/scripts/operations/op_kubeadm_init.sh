@@ -1,5 +1,5 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
-# Uses: kubeadm rebuild images
+# Uses: kubeadm rebuild images api_server_files
 # Inputs: directory hardened snapshot member peer version in/config in/files
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
@@ -22,6 +22,7 @@ watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate
 if grep -qs '^resolvConf: /run/systemd/resolve/' "$R/var/lib/kubelet/config.yaml"; then
 	kubeadm init phase upload-config kubelet --config "$keep/kubeadm-init.yaml" || exit
 fi
+store_api_files in/config
 [ -z "$snapshot" ] || rm -f "$S/store/$snapshot"
 keep_manifests || fail "initializing: copying the static pod manifests failed"
 admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"

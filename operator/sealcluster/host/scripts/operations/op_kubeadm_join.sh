@@ -1,5 +1,5 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
-# Uses: kubeadm managed hosts
+# Uses: kubeadm managed hosts api_server_files
 # Inputs: role server hardened own_address api_name api_port in/config in/discovery in/files in/remove
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
@@ -52,11 +52,14 @@ else
 	rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for it
 	skip=$(skipping control-plane-prepare/kubeconfig)
 	rotated_kubelet_conf || fail "joining: writing kubelet's certificate failed: the disk may be full"
+	# If the configuration cannot be read, kubeadm says why.
+	in_kube_system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >in/stored 2>/dev/null && fetch_api_files in/stored
 fi
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
 watching_pods ${own_address:+past_own_address} kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 if [ "$role" = control-plane ]; then
 	keep_manifests || fail "joining: copying the static pod manifests failed"
+	remove_unused_api_files
 	admin_kubeconfig || fail "joining: writing /root/.kube/config failed"
 fi
 [ -z "$hardened" ] || harden

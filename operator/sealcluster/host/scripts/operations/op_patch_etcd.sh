@@ -8,4 +8,4 @@ mkdir in/staged && sed "s#image: $image\$#image: ${image%:*}:$tag#" "$pod_manife
 	fail "updating etcd: the disk may be full: $(disk_usage "$S")"
 # The copy tells that nobody has edited the manifest. It is made however the job ends, also after a rollback.
 trap 'cp -p "$pod_manifests/etcd.yaml" "$S/manifests/" && rm -f "$S/manifests/healthy/etcd.yaml" && flush_tree "$S/manifests"' EXIT
-replace_static_pods
+replace_static_pods || exit

@@ -1,6 +1,6 @@
 # Writes again what kubeadm keeps in the cluster, after a restore of etcd has taken it back. Static pods and kubelets stay as they are.
-# Uses: store kubeadm
-# Inputs: root node version addons parts in/ca in/config
+# Uses: store kubeadm api_server_files
+# Inputs: root node version addons parts in/ca in/config in/files
 doing="bringing kubeadm's configuration up to date"
 
 system() {
@@ -40,5 +40,9 @@ if [ -n "$parts" ]; then
 	kubeadm=$PWD/in/tools/bin/kubeadm
 fi
 [ -z "$addons" ] || refresh_addons
+put_all "$R" || fail "$doing: writing the API server's files failed: $(disk_usage "$R/etc")"
+store_api_files in/config
 kubeadm_phase upload-config all
+delete_stored_api_files_except in/config
+remove_unused_api_files
 delete_parts

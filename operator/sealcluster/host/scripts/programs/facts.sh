@@ -142,6 +142,9 @@ section digests
 {
 	[ -r "$S/managed" ] && cut -c 68- "$S/managed"
 	[ -n "$FILES" ] && printf '%s\n' "$FILES"
+	for f in "$R"/etc/kubernetes/pki/api-server/*.yaml; do
+		[ -f "$f" ] && printf '%s\n' "${f#"$R"/}"
+	done
 } | (cd "${R:-/}" && tr '\n' '\000' | xargs -0 -r sha256sum 2>/dev/null)
 
 # `systemctl show` would also tell which units exist, but systemd then sends all their properties, which takes three times as long.

@@ -1,0 +1,85 @@
+"""The files of `spec.apiServer`: their places on control-plane hosts, and the mistakes that can be found without an API server.
+
+A file's name contains the digest of its text. So another text changes the API server's flags and rolls out like any other setting, and
+a former manifest that is put back still names the former file.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from typing import Any
+
+from sealcluster.api import SealClusterSpec
+from sealcluster.api.api_server import AUTHENTICATION, FileType
+from sealcluster.api.conditions import Reason
+from sealcluster.api.registries import Place
+from sealcluster.core import user_yaml
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.facts import HostFacts
+from sealcluster.core.ops import File
+from sealcluster.core.paths import API_SERVER_FILES
+
+_PROBED_PATHS = ("/healthz", "/livez", "/readyz")
+"""Kubelets and load balancers request these without credentials."""
+
+
+def wanted_files(spec: SealClusterSpec, texts: Mapping[Place, str]) -> dict[str, File]:
+    """Return the spec's files by the flag that names them. One whose text is missing is left out: no host is updated meanwhile."""
+    known = {file.flag: texts[place].encode() for file, place in spec.api_server_places().items() if place in texts}
+    return {flag: File(f"{API_SERVER_FILES}/{flag}-{_sha256(content)[:16]}.yaml", content) for flag, content in known.items()}
+
+
+def digests(files: Mapping[str, File]) -> dict[str, str | None]:
+    """Return the digests of these files by path, as `present_digests` has them."""
+    return {file.path: _sha256(file.content) for file in files.values()}
+
+
+def present_digests(facts: HostFacts) -> dict[str, str | None]:
+    """Return the digests of the files that a host has, by path."""
+    return {path: file.actual for path, file in facts.files.items() if path.startswith(f"{API_SERVER_FILES}/")}
+
+
+def _sha256(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()
+
+
+def check_text(spec: SealClusterSpec, place: Place, text: str) -> None:
+    """Raise TerminalError if the spec takes a file of the API server from this place, and the text is unfit for it."""
+    for file, own_place in spec.api_server_places().items():
+        if own_place == place:
+            _check(file, place, text)
+
+
+def _check(file: FileType, place: Place, text: str) -> None:
+    def refusal(cause: str, remedy: str) -> TerminalError:
+        kind, name, key = place
+        message = f"reading spec.apiServer.{file.field} from the key {key} of {kind} {name}: {cause}"
+        return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)
+
+    try:
+        documents = user_yaml.load(text)
+    except user_yaml.Unreadable as error:
+        raise refusal(str(error), "correct the text") from None
+    if len(documents) != 1:  # the API server would ignore all but the first
+        raise refusal(f"it has {len(documents) or 'no'} YAML documents", f"put exactly one there, of kind {file.kind}")
+    (document,) = documents
+    if not isinstance(document, dict) or document.get("kind") != file.kind:
+        raise refusal(f"it is not of kind {file.kind}", f"name another key, or put a whole {file.kind} there, with apiVersion and kind")
+    closed = _closed_paths(document.get("anonymous")) if file is AUTHENTICATION else []
+    if closed:  # the API server would start, and kubelet would end it minutes later, on every host
+        cause = f"it forbids anonymous requests for {', '.join(closed)}, with which kubelets and load balancers check the API server"
+        raise refusal(cause, f"set anonymous.enabled to true, and list {', '.join(_PROBED_PATHS)} in anonymous.conditions")
+
+
+def _closed_paths(anonymous: Any) -> list[str]:
+    """Return the probed paths that need credentials with this section. The API server itself refuses a malformed one."""
+    if not isinstance(anonymous, dict):
+        return []
+    if not anonymous.get("enabled"):
+        return list(_PROBED_PATHS)
+    conditions = anonymous.get("conditions")
+    if not conditions or not isinstance(conditions, list):
+        return []
+    allowed = [condition.get("path") for condition in conditions if isinstance(condition, dict)]
+    return [path for path in _PROBED_PATHS if path not in allowed]

@@ -1,0 +1,44 @@
+"""Apply changed settings to a host."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core import paths
+from sealcluster.core.errors import JobFailed, TerminalError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import SETTINGS_JOB
+from sealcluster.core.ops import FILES_REFUSED, Job, KubeadmConfigure
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context
+from sealcluster.render.kubeadm.documents import render_cluster, render_init
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs, patches
+
+
+async def configure(context: Context, view: ClusterView, host: HostView) -> None:
+    """Run the job that brings the spec's settings to the host. Raises TerminalError if its API server refuses the spec's files."""
+    job = Job(SETTINGS_JOB, view.updates.settings_of(host), _operation(view, host), timeout=900)
+    try:
+        await context.executor.run(host.name, job, reason=Reason.SETTINGS_FAILED)
+    except JobFailed as error:
+        if error.exit_code != FILES_REFUSED:
+            raise
+        raise TerminalError(
+            f"{host.name} has returned to its former settings, because its API server refused the new ones: {error.message}",
+            reason=Reason.SETTINGS_FAILED,
+            host=host.name,
+            step=SETTINGS_JOB,
+            exit_code=error.exit_code,
+            output=error.output,
+            remedy="correct or undo the change of the texts that spec.apiServer refers to, or of spec.kubeadm.cluster",
+        ) from error
+
+
+def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:
+    op = KubeadmConfigure(paths.rootfs(view.name), host.name, hardened=view.state.hardened, patches=patches(view, host))
+    if not host.is_control_plane:
+        return op
+    cluster, node, files = cluster_inputs(view), node_inputs(view, host), api_server_files(view)
+    trial = render_cluster(cluster, node) if files else ""
+    return replace(op, config=render_init(cluster, node).encode(), files=files, trial=trial.encode())
