@@ -34,7 +34,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
-from simulator import add_ons, clock, specs
+from simulator import add_ons, clock, logins, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
@@ -70,6 +70,8 @@ FIRST_WITH_POD_NETWORK = 20000
 """From this seed on, clusters have the built-in pod network, for which Ready waits, and it breaks."""
 FIRST_WITH_ADD_ONS = 40000
 """From this seed on, add-ons are installed, changed, damaged and removed between the other operations."""
+SEEDS_WITH_LOGINS = range(60000, 70000)
+"""In these seeds, the API server's authentication file is set, changed, refused and removed between the other operations."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
 _FOREIGN_KEYS = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}}}
@@ -91,6 +93,9 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
             names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
         if seed >= FIRST_WITH_ADD_ONS and origin != ["adopt"]:
             names = _with_add_ons(rng, names)
+        if seed in SEEDS_WITH_LOGINS:
+            for name in rng.choices(tuple(LOGINS), weights=(3, 2, 1), k=rng.randrange(2, 4)):
+                names.insert(rng.randrange(len(names) + 1), name)
         return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
@@ -127,7 +132,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ORIGINS)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | LOGINS | ORIGINS)[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -159,6 +164,8 @@ class Administrator:
         """Machines that never return."""
         self._removed: dict[str, dict[str, Any]] = {}
         """Entries that were taken out of spec.hosts."""
+        self._issuer = ""
+        """What the authentication file names."""
         sim.on_report = self._checks.report
         add_ons.push(sim)
 
@@ -194,10 +201,13 @@ class Administrator:
         self._sim.model.control_planes.pod_network.closed_tunnels.clear()
         for host in self._spec["hosts"]:
             host["maintenance"] = False
+        if self._issuer == logins.REFUSED:
+            await self.change_logins()
         self._give_up_lost_hosts()
         for _ in range(round(PATIENCE / 30)):
             if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
                 self._checks.add_ons()
+                self._checks.logins(self._issuer)
                 return "Ready"
             self._do_as_asked()
         if self._lost and (last := self._report()) is not None and names_a_way_out(last):
@@ -515,6 +525,25 @@ class Administrator:
         self._rng.choice(self._add_ons())["mode"] = "Remove"
         self._apply()
 
+    def _set_issuer(self, issuer: str) -> None:
+        if self._spec.get("images"):  # validation refuses the file without images
+            self._issuer, self._spec["apiServer"] = issuer, logins.API_SERVER
+            logins.set_issuer(self._sim, issuer)
+            self._apply()
+
+    async def change_logins(self) -> None:
+        """Give the API servers an authentication file, or another one."""
+        self._set_issuer(f"issuer-{self._new_value()}.example")
+
+    async def break_logins(self) -> None:
+        """Give them one that they refuse. It stays until the next change, or until the repair."""
+        self._set_issuer(logins.REFUSED)
+
+    async def remove_logins(self) -> None:
+        """Take the authentication file out of the spec."""
+        self._issuer, self._spec["apiServer"] = "", None
+        self._apply()
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -557,6 +586,11 @@ ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "add-on-value": Administrator.change_add_on,
     "deleted-workload": Administrator.delete_workload,
     "removed-add-on": Administrator.remove_add_on,
+}
+LOGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "logins": Administrator.change_logins,
+    "refused-logins": Administrator.break_logins,
+    "removed-logins": Administrator.remove_logins,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

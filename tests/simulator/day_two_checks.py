@@ -9,8 +9,8 @@ from sealcluster.api import ClusterImage
 from sealcluster.pki.encryption import encryption_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.status.report import Report
-from simulator import add_ons, invariants, upgrades
-from simulator.model import certificate_texts
+from simulator import add_ons, invariants, logins, upgrades
+from simulator.model import api_server_files, certificate_texts
 from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
 from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, Machine
@@ -57,6 +57,8 @@ class Checks:
         self._record(self._refused_certificates(members, servers))
         self._record(self._displaced_backup())
         self._record(self._repeated_requests())
+        if any(api_server_files.UNKNOWN_FIELD.encode() in content for content in kube.api_server_files.values()):
+            self._record(iter(["the cluster stores a file that API servers refuse"]))
 
     def add_ons(self) -> None:
         """Record how the add-ons of a Ready cluster differ from the spec. The model itself notices deleted definitions and claims."""
@@ -64,6 +66,13 @@ class Checks:
         for entry in self._sim.desired.spec.images:
             if entry.name in add_ons.NAMES:
                 self._record(self._wrong_add_on(entry))
+
+    def logins(self, issuer: str) -> None:
+        """Record the API servers of a Ready cluster that have another authentication file than that of this issuer; empty: none."""
+        assert self._sim.desired is not None
+        wanted = {logins.authentication(issuer)} if issuer else set()
+        machines = (self._sim.model.machine(str(host.name)) for host in self._sim.desired.spec.control_plane())
+        self._record(f"Ready although {m.name} has other logins than the spec" for m in machines if api_server_files.in_use(m) != wanted)
 
     def _wrong_add_on(self, entry: ClusterImage) -> Iterator[str]:
         api = add_ons.api(self._sim)

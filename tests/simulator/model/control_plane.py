@@ -12,7 +12,7 @@ from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import certificate_texts, expiry
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
-from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
+from simulator.model.machine import API_SERVER_CRASHES, ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.network import ADDRESS_PORT, Network
 from simulator.model.pod_network import PodNetwork
 from simulator.model.pods import StaticPods
@@ -145,6 +145,7 @@ class ControlPlanes:
         up = self._up.get(machine.name) if self._up is not None else None
         if up is None:
             up = self.pods.answers(machine, "kube-apiserver.yaml", now) and self.etcd_healthy(machine, kube, now)
+            up = up and not (machine.files.read(f"{MANIFESTS}/kube-apiserver.yaml") or b"").endswith(API_SERVER_CRASHES)
             if self._up is not None:
                 self._up[machine.name] = up
         return up

@@ -22,7 +22,7 @@ from sealcluster.core.ops import (
     TakeSnapshot,
 )
 from simulator.fake_store import content_of
-from simulator.model import configs
+from simulator.model import api_server_files, configs
 from simulator.model.content_ops import read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
 from simulator.model.etcd import EtcdCluster, Member
@@ -40,6 +40,7 @@ CONTENT = (
     "configured",
     "version",
     "settings",
+    "api_server_files",
     "writes",
     "encrypted_at",
     "admins_bound",
@@ -234,6 +235,9 @@ async def refresh_configuration(run: Execution, op: RefreshConfiguration) -> Non
     if op.config:
         if op.node not in kube.nodes:
             raise Failed(1, f'error execution phase upload-config/kubelet: nodes "{op.node}" not found')
+        api_server_files.put(machine, op.files)
+        api_server_files.store(machine, kube, op.config)
+        api_server_files.remove_unused(machine)
         kube.settings = op.config.decode()
         kube.version = configs.read_init(op.config, machine.hostname, machine.address).version
     for part in op.parts:

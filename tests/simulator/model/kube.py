@@ -66,6 +66,8 @@ class ModelKube:
     """Bootstrap tokens and their expiry (correct Unix time)."""
     settings: str = ""
     """kubeadm's documents, if they have changed since the cluster was created."""
+    api_server_files: dict[str, bytes] = field(default_factory=dict)
+    """The files that these documents name, by path."""
     cluster_configuration: str = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\n"
     """What kubeadm has stored, as far as SealCluster changes it without kubeadm."""
     writes: int = 0

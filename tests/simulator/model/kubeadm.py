@@ -7,9 +7,9 @@ import copy
 import hashlib
 
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
+from sealcluster.core.ops import FILES_REFUSED, KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
 from simulator.clock import true_time
-from simulator.model import certificate_texts, configs
+from simulator.model import api_server_files, certificate_texts, configs
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
 from simulator.model.etcd import EtcdRefused, Member
@@ -17,6 +17,7 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import ModelKube, Taint
 from simulator.model.machine import (
     ADMIN_CONF,
+    API_SERVER_CRASHES,
     ETCD_DATA,
     KUBELET,
     KUBELET_AUTHORITY,
@@ -27,7 +28,7 @@ from simulator.model.machine import (
     PKI,
     Machine,
 )
-from simulator.model.restart_ops import check_etcd_upgrade, come_back, leave
+from simulator.model.restart_ops import RESTARTING, check_etcd_upgrade, come_back, leave
 
 KUBERNETES = "/etc/kubernetes"
 KUBELET_SETTINGS = "/var/lib/kubelet/config.yaml"
@@ -74,7 +75,13 @@ def missing_authorities(machine: Machine) -> list[str]:
 def write_manifests(run: Execution, kube: ModelKube) -> None:
     """Write the static pods of the control plane. etcd's manifest follows when its member is added."""
     for name in sorted(CONTROL_PLANE_MANIFESTS - {"etcd.yaml"}):
-        run.machine.files.write(f"{MANIFESTS}/{name}", _manifest(kube, name, kube.version), 0o600)
+        _write_manifest(run.machine, kube, name, kube.version)
+
+
+def _write_manifest(machine: Machine, kube: ModelKube, name: str, version: str) -> None:
+    """Write a static pod from the configuration that the cluster stores."""
+    flags = api_server_files.flags(machine, kube.api_server_files) if name == "kube-apiserver.yaml" else b""
+    machine.files.write(f"{MANIFESTS}/{name}", _manifest(kube, name, version) + flags, 0o600)
 
 
 def _manifest(kube: ModelKube, name: str, version: str) -> bytes:
@@ -154,6 +161,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
             raise Failed(66, "starting etcd from the snapshot: the snapshot is not on this host")
         for name, value in run.model.snapshots[op.snapshot].items():
             setattr(kube, name, copy.deepcopy(value))
+    api_server_files.store(machine, kube, op.config)
     write_kubeconfig(run, ADMIN_CONF, kube)
     write_kubelet_conf(machine, kube.domain, kube.port)
     machine.units.start("kubelet", run.now)
@@ -214,8 +222,10 @@ async def join(run: Execution, op: KubeadmJoin) -> None:
     _check_join(run, control_plane=config.control_plane)
     kube = await _discover(run, config)
     if config.control_plane:
+        api_server_files.fetch(machine, kube)
         await _join_control_plane(run, config, kube)
         copy_manifests(machine)
+        api_server_files.remove_unused(machine)
     else:
         machine.files.write(f"{PKI}/ca.crt", kube.ca.encode())
         await register(run, config, kube)
@@ -377,9 +387,10 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     if op.role == "control-plane":
         tags = {**dict.fromkeys(CONTROL_PLANE_MANIFESTS, op.version), "etcd.yaml": _etcd_tag(kubeadm, op.version)}
         check_etcd_upgrade(run, tags["etcd.yaml"])
+        api_server_files.fetch(machine, kube)
         leave(run, etcd=True)
         for name, tag in sorted(tags.items()):
-            machine.files.write(f"{MANIFESTS}/{name}", _manifest(kube, name, tag), 0o600)
+            _write_manifest(machine, kube, name, tag)
             await run.spend(0.1)
         await come_back(run)
         if op.first:
@@ -399,26 +410,59 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
     machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
+    api_server_files.put(machine, op.files)
+    _undo_interrupted_trial(machine)
     await come_back(run, 90.0)
+    if kube is not None and op.trial:
+        await _try_files(run, kube, op.trial)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
     if op.config:
+        api_server_files.store(machine, kube, op.config)
         version = configs.read_init(op.config, machine.hostname, machine.address).version
         if version_numbers(version)[:2] != version_numbers(api_server_version(machine))[:2]:
             run.model.violate(f"{machine.name}: kubeadm {version} writes the static pods of {api_server_version(machine)}")
         kube.settings, kube.version = op.config.decode(), version
     await run.spend(0.3)
     if op.config:
-        machine.files.write(f"{MANIFESTS}/kube-apiserver.yaml", _manifest(kube, "kube-apiserver.yaml", kube.version), 0o600)
+        _write_manifest(machine, kube, "kube-apiserver.yaml", kube.version)
         await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
         machine.healthy_manifests = {}
         copy_manifests(machine)
+        api_server_files.remove_unused(machine)
     machine.files.write(KUBELET_SETTINGS, kube.settings.encode())
     machine.units.stop("kubelet", run.now)
     await run.spend(0.3)
     if "unknownSetting" in kube.settings:
         raise Failed(1, "kubelet does not start: unknown field unknownSetting")
     machine.units.start("kubelet", run.now)
+
+
+def _undo_interrupted_trial(machine: Machine) -> None:
+    working, present = machine.manifest_copies.get("kube-apiserver.yaml"), machine.files.read(api_server_files.MANIFEST) or b""
+    if machine.files.exists(RESTARTING) and working and api_server_files.named(working) != api_server_files.named(present):
+        machine.files.write(api_server_files.MANIFEST, working, 0o600)
+
+
+async def _try_files(run: Execution, kube: ModelKube, config: bytes) -> None:
+    """Start the API server with the files that this configuration names. If it crashes, put its former manifest back."""
+    machine = run.machine
+    former = machine.files.read(api_server_files.MANIFEST) or b""
+    version = configs.documents(config)["ClusterConfiguration"]["kubernetesVersion"]
+    staged = _manifest(kube, "kube-apiserver.yaml", version) + api_server_files.flags(machine, api_server_files.named(config))
+    if staged == former:
+        return
+    leave(run, etcd=False)
+    machine.files.write(api_server_files.MANIFEST, staged, 0o600)
+    if not staged.endswith(API_SERVER_CRASHES):
+        await come_back(run)
+        return
+    machine.units.start("kubelet", run.now)
+    await run.spend(1.0)
+    machine.files.write(api_server_files.MANIFEST, former, 0o600)
+    await come_back(run, 90.0)
+    api_server_files.remove_unused(machine)
+    raise Failed(FILES_REFUSED, f'kube-apiserver keeps crashing (exit code 1): unknown field "{api_server_files.UNKNOWN_FIELD}"')
 
 
 def _check_versions(run: Execution, kube: ModelKube, version: str) -> None:

@@ -19,6 +19,8 @@ from simulator.model.jobs import JobTable
 from simulator.model.registry import Registry
 from simulator.model.units import Units
 
+API_SERVER_CRASHES = b"# crashes\n"
+"""Ends the manifest of an API server that cannot start."""
 MANIFESTS = "/etc/kubernetes/manifests"
 PKI = "/etc/kubernetes/pki"
 KUBELET_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
+from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts
 from simulator.model.control_plane import etcd_version
@@ -44,9 +45,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     hardware = machine.hardware
     needs = USUAL | query.needs if query.preflight else Needs()
     since, bridge = machine.bridge
-    files = machine.managed_files() | {
-        path: ManagedFile("", machine.files.sha256(path)) for path in query.files if path not in machine.managed
-    }
+    unmanaged = (path for path in (*query.files, *machine.files.below(API_SERVER_FILES)) if path not in machine.managed)
+    files = machine.managed_files() | {path: ManagedFile("", machine.files.sha256(path)) for path in unmanaged}
     return HostFacts(
         machine_id=machine.machine_id,
         hostname=machine.hostname,
