@@ -55,6 +55,8 @@ else
 	# If the configuration cannot be read, kubeadm says why.
 	in_kube_system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >in/stored 2>/dev/null && fetch_api_files in/stored
 fi
+# Debian's SELinux policy lets nothing be mounted on /etc/hosts. The host then joins through a control-plane host, and its entry changes afterwards.
+[ -z "$own_address" ] || unshare --mount mount --bind "$R/etc/hosts" "$R/etc/hosts" || own_address=''
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
 watching_pods ${own_address:+past_own_address} kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 if [ "$role" = control-plane ]; then
