@@ -42,6 +42,7 @@ nav:
   - Addresses: addresses.md
   - Health of the pod network: pod-network.md
   - Control-plane address: control-plane-address.md
+  - Logins for people: logins.md
   - Hardening: security.md
   - Change a running cluster: operations.md
   - Upgrades and settings: upgrades.md

@@ -1,11 +1,14 @@
 """kubeadm upgrade, changed settings, and the images' scripts on hosts that are part of a cluster."""
 
+import base64
+import hashlib
 import os
 import socket
 
 import pytest
 
-from sealcluster.core.ops import KubeadmConfigure, KubeadmUpgrade, RunScript, StopControlPlane
+from sealcluster.core.ops import File, KubeadmConfigure, KubeadmUpgrade, RunScript, StopControlPlane
+from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import ROOT, do, done, part
 
@@ -318,3 +321,44 @@ async def test_an_upgrade_never_leads_to_an_older_etcd(m1, staged):
     m1.file("/etcd-tag").write_text("3.6.4-0")
     await done(m1, KubeadmUpgrade(ROOT, "v1.35.2", "m1", "control-plane"))
     assert staged()[0] == "3.6.5-0"
+
+
+def api_file(text):
+    return File(f"{API_SERVER_FILES}/audit-policy-file-{hashlib.sha256(text).hexdigest()[:16]}.yaml", text)
+
+
+@pytest.mark.parametrize("stored", [b"policy", b"damaged", b""])
+async def test_an_upgrade_gets_the_files_that_the_stored_configuration_names_or_changes_nothing(m1, staged, stored):
+    file = api_file(b"policy")
+    answers = f'*"get secret"*) echo {base64.b64encode(stored).decode()} ;;\n*"get configmap"*) echo "# {file.path}";'
+    m1.box.tool("kubectl", (m1.box.bin / "kubectl").read_text().replace('*"get configmap"*)', answers))
+    result = await do(m1, KubeadmUpgrade(ROOT, "v1.35.2", "m1", "control-plane"))
+    found = {path.name: (path.read_bytes(), path.stat().st_mode & 0o777) for path in m1.file(API_SERVER_FILES).iterdir()}
+    if stored == file.content:
+        assert (result.rc, found) == (0, {m1.file(file.path).name: (stored, 0o600)})
+        assert (await m1.port_.facts(FactsQuery())).files[file.path].actual == hashlib.sha256(stored).hexdigest()
+    else:
+        assert (result.rc, found, staged()[1]) == (1, {}, "v1.34.4")
+        assert "from the Secret sealcluster-audit-policy-file-" in result.log
+
+
+async def test_files_go_unless_a_manifest_of_an_earlier_version_names_them(m1, calls):
+    former, unused = api_file(b"former"), api_file(b"unused")
+    (m1.box.state / "manifests/v1.33.0").mkdir(parents=True)
+    (m1.box.state / "manifests/v1.33.0/kube-apiserver.yaml").write_text(f"    - --audit-policy-file={former.path}\n")
+    m1.box.tool("kubectl", "#!/bin/sh\n")
+    await done(m1, KubeadmConfigure(ROOT, "m1", b"kind: InitConfiguration\n", files=(former, unused)))
+    assert list(m1.file(API_SERVER_FILES).iterdir()) == [m1.file(former.path)]
+
+
+async def test_the_manifest_of_an_interrupted_trial_is_replaced_by_the_one_that_worked(m1, calls):
+    manifest = m1.file("/etc/kubernetes/manifests/kube-apiserver.yaml")
+    for folder in (manifest.parent, m1.box.state / "manifests"):
+        folder.mkdir(parents=True)
+    manifest.write_text(api_file(b"refused").path)
+    (m1.box.state / "manifests" / manifest.name).write_text("worked")
+    (m1.box.state / "restarting").touch()
+    m1.box.tool("kubectl", "#!/bin/sh\n")
+    m1.file(f"{ROOT}/bin/kubeadm").write_text("#!/bin/sh\nexit 5\n")
+    assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: InitConfiguration\n"))).rc == 5
+    assert manifest.read_text() == "worked"

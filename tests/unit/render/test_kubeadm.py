@@ -314,3 +314,11 @@ def test_a_stored_configuration_gets_the_shutdown_flags_that_it_lacks_and_its_ve
 @pytest.mark.parametrize("stored", ["", "[", "- a", "apiVersion: 1", "apiVersion: a/v1beta4\napiServer: {extraArgs: {a: b}}"])
 def test_a_stored_configuration_that_makes_no_sense_stays(stored):
     assert with_shutdown_flags(stored, 34) == stored
+
+
+@pytest.mark.parametrize("minor", [30, 34])
+def test_the_specs_audit_policy_starts_a_log_and_mounts_no_file_that_hosts_lack(minor):
+    files = {"audit-policy-file": "/etc/kubernetes/pki/api-server/own.yaml"}
+    api_server = documents(replace(cluster(minor), audit=False, api_server_files=files))["ClusterConfiguration"]["apiServer"]
+    assert flags(api_server).items() >= {**files, "audit-log-path": "/var/log/kubernetes/audit.log"}.items()
+    assert [volume["name"] for volume in api_server["extraVolumes"]] == ["audit-log"]
