@@ -39,6 +39,12 @@ def test_add_ons_follow_the_spec_between_other_operations(seed):
     assert day_two.run(seed)[0].problems == []
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", [60002, 60109, 60046], ids=["an upgrade and a lost host", "a rollback and restores", "a conversion"])
+def test_logins_follow_the_spec_between_other_operations(seed):
+    assert day_two.run(seed)[0].problems == []
+
+
 async def _no_review(_guard, _view):
     return False
 

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import shutil
 from datetime import timedelta
 
 import pytest
@@ -9,9 +10,12 @@ import yaml
 from cryptography import x509
 
 from sealcluster.cli.personal_kubeconfig import issue, requested_login
+from sealcluster.cli.state.records import Records
 from sealcluster.core.authorities import certificates
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import CertificatePolicy
+from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.pki.adapter import Certificates
 from sealcluster.render.kubeconfig import admin_kubeconfig
 from simulator.logins import API_SERVER, REFUSED, authentication
@@ -47,6 +51,34 @@ async def test_a_person_gets_a_new_key_with_name_groups_and_end(capsys, replaced
     assert chain[0].not_valid_after_utc.timestamp() == NOW + timedelta(hours=8).total_seconds()
     chain[-1].verify_directly_issued_by(x509.load_pem_x509_certificate(certificates(pki.ca)[0].encode()))
     assert "expires at 2027-01-15 16:00:00 UTC" in capsys.readouterr().err
+
+
+@pytest.mark.scenarios
+@pytest.mark.parametrize("managed", [False, True], ids=["local records", "management cluster"])
+def test_the_command_signs_with_the_authority_of_the_cluster(cli, managed):
+    cluster = yaml.safe_load(cli("gen", ROOTFS, CNI, "--masters", "10.0.0.11").out)
+
+    async def store(management):
+        pki = await CERTS.create(POLICY)
+        await management.create_pki(pki)
+        await management.save_kubeconfig(CERTS.kubeconfig(pki, "default", "192.0.2.11", 6443, "apiserver.cluster.local", POLICY, NOW))
+        return pki
+
+    async def store_in_cluster():
+        async with cli.environment.management_client(None, None) as client:
+            await client.create(SEALCLUSTERS, cluster, "clusters")
+            return await store(KubeManagement(client, "clusters", "default"))
+
+    if not managed:
+        cli.machines("a")
+        assert cli.run().code == 0
+        shutil.rmtree(cli.state / "default/pki")  # the simulator's authorities are no real ones
+    pki = cli.environment.run(store_in_cluster() if managed else store(Records(cli.state, "default").management))
+    done = cli("kubeconfig", "default", "--user", "ann", "--group", "dev", *(["-n", "clusters"] if managed else []))
+    assert done.code == 0, done.err
+    certificate = x509.load_pem_x509_certificate(base64.b64decode(yaml.safe_load(done.out)["users"][0]["user"]["client-certificate-data"]))
+    certificate.verify_directly_issued_by(x509.load_pem_x509_certificate(pki.ca[0].encode()))
+    assert certificate.subject.rfc4514_string() == "CN=ann,O=dev"
 
 
 def test_missing_authorities_are_named():
