@@ -8,10 +8,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sealcluster.api import ClusterImage
-from sealcluster.api.built_in import add_on_name
+from sealcluster.api.built_in import ADD_ONS, add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.core import yaml_reader
-from sealcluster.core.add_ons import KUSTOMIZATION, Chart, charts_in
+from sealcluster.core.add_ons import KUSTOMIZATION, NAMESPACE, Chart, charts_in
 from sealcluster.core.builtin import is_chart
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import TerminalError
@@ -67,7 +67,8 @@ def wanted_add_on(view: ClusterView, name: str) -> AddOn:
     data = {"Values": {**env, **effective_values(view, entry, image)}, "Cluster": _cluster_data(view)}
     files = add_on_files(view, image, env, data)
     paths = [*image.small_files, *image.templates, *image.opaque, *(file.path for file in files)]
-    charts, value_files = _charts(entry, charts_in(paths), values)
+    found = [replace(chart, namespace=image.labels.get(NAMESPACE, chart.namespace)) for chart in charts_in(paths)]
+    charts, value_files = _charts(entry, found, values)
     # People who can read the inventory must not be able to try out passwords against it.
     salt = view.registry_password
     inputs = {VERSION: image.digest, FILES: digest(files_digest(files), *(chart.namespace for chart in charts))}
@@ -117,6 +118,8 @@ def _cluster_data(view: ClusterView) -> dict[str, object]:
 def _charts(entry: ClusterImage, found: list[Chart], values: Mapping[str, Any]) -> tuple[tuple[Chart, ...], list[File]]:
     """Return the charts as they are installed, and a file with the spec's values for each. Of several, each has its own key."""
     charts, files = [], []
+    if add_on_name(entry.ref) in ADD_ONS:  # their other values are for the recipe's templates
+        values = values.get("chartValues") or {}
     for chart in found:
         own = values if len(found) == 1 else values.get(chart.release) or {}
         files.append(File(f"charts/{chart.release}.spec-values.json", json.dumps(own).encode()))

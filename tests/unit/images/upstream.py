@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import io
 import json
 import struct
+import zipfile
 import zlib
 from collections.abc import Mapping
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 import yaml
 from aiohttp import web
 
 from sealcluster.images.builtin.recipe import Document, Recipe
+from sealcluster.images.operator import package
 from unit.images.builders import INDEX, MANIFEST, Image, files, index, sha
 from unit.images.registry_server import Registry
 
@@ -34,7 +38,9 @@ var (
 	}
 )
 """
+CILIUM_CHART = "quay.io/cilium/charts/cilium"
 ADD_ON_CONTAINERS = {
+    "cilium:v1.20.5": ["quay.io/cilium/cilium:v1.20.5", "quay.io/cilium/operator-generic:v1.20.5"],
     "kube-network-policies:v1.1.1": ["registry.k8s.io/networking/kube-network-policies:v1.1.1"],
     "local-path:v0.0.37": ["docker.io/library/busybox:1.37.0", "docker.io/rancher/local-path-provisioner:v0.0.37"],
     "metallb:v0.16.2": ["quay.io/metallb/controller:v0.16.2", "quay.io/metallb/speaker:v0.16.2"],
@@ -71,6 +77,12 @@ DOCUMENTS = {
     f"{_TRAEFIK}/kubernetes-crd-definition-v1.yml": _DEFINITION.format("traefik.io", "middlewares"),
 }
 """Stand-ins for the manifests that recipes take from upstream. The digests of released recipes depend on them."""
+PYTHON = "docker.io/library/python:3.11.17-slim-bookworm"
+WHEELS = {
+    "any": ("files.pythonhosted.org/packages/pure-1-py3-none-any.whl", ["pure/", "pure/__init__.py", "pure/tests/a.py", "pure/a.pyi"]),
+    "amd64": ("files.pythonhosted.org/packages/fast-1-cp311-abi3-manylinux2014_x86_64.whl", ["fast.so"]),
+    "arm64": ("files.pythonhosted.org/packages/fast-1-cp311-abi3-manylinux2014_aarch64.whl", ["fast.so"]),
+}
 CHART_LAYER = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
 
 
@@ -151,12 +163,27 @@ class Upstream(Registry):
             for ref in references:
                 self.add_container(ref)
         self.files |= {address: text.encode() for address, text in DOCUMENTS.items()}
+        self.add_oci_chart(CILIUM_CHART, "1.20.5", b"the chart")
         pinned = Recipe.documents
 
         def stand_ins(recipe: Recipe) -> tuple[Document, ...]:
             return tuple(replace(document, sha256=sha(DOCUMENTS[document.url].encode())) for document in pinned(recipe))
 
         monkeypatch.setattr(Recipe, "documents", stand_ins)
+
+    def add_operator(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+        """Publishes the Python image and small wheels, and makes these the locked ones. The lock is written to the folder."""
+        self.add_container(PYTHON)
+        lines = []
+        for arch, (address, members) in WHEELS.items():
+            packed = io.BytesIO()
+            with zipfile.ZipFile(packed, "w") as archive:
+                for name in members:
+                    archive.writestr(zipfile.ZipInfo(name), arch)
+            self.files[address] = packed.getvalue()
+            lines.append(f"{arch} {sha(self.files[address])} {address}\n")
+        (folder / "wheels.lock").write_text("".join(lines))
+        monkeypatch.setattr(package, "LOCK", folder / "wheels.lock")
 
     def add_chart(self, repository: str, name: str, version: str, packed: bytes, **entry: object) -> None:
         """Publishes a chart as the only one in the index.yaml of a repository (`HOST/PATH`)."""

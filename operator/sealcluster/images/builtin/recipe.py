@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sealcluster.api.built_in import NAMES, RECIPES, revisions_in
+from sealcluster.api.built_in import NAMES, OPERATOR, RECIPES, own_version, revisions_in, with_own_release
 from sealcluster.core import yaml_reader
 from sealcluster.core.builtin import FLANNEL, KUBERNETES
 from sealcluster.core.images import version_numbers
@@ -69,6 +69,11 @@ class Recipe:
                 f"building {ref}: a built-in image needs the full version of a release, in the form {name}:vX.Y.Z",
                 remedy=f"correct the version; for an image on Docker Hub, write docker.io/library/{ref}",
             )
+        if name == OPERATOR and found[1] != own_version():
+            raise UnsupportedImage(
+                f"building {ref}: this SealCluster has version {own_version()}, and assembles the operator only from its own package",
+                remedy=f"use {name}:v{own_version()}; or run SealCluster {found[1]}, or name a bundle that it has written as mirror",
+            )
         releases = self.sources.get("releases")
         if releases is not None and found[1] not in releases:
             known = " or ".join(f"{name}:v{release}" for release in releases)
@@ -90,6 +95,10 @@ class Recipe:
     def documents(self) -> tuple[Document, ...]:
         """Return the manifests that the image takes from upstream."""
         return tuple(Document(**entry) for entry in self.sources.get("documents", ()))
+
+    def chart(self, ref: str) -> str:
+        """Return the reference of the Helm chart that the image takes from upstream; empty if it takes none."""
+        return f"chart:{self.sources['chart']}".format(release=self.release(ref)) if "chart" in self.sources else ""
 
     def supported_kubernetes(self, ref: str) -> str:
         """Return the constraint on the version of Kubernetes for an add-on; empty for other images."""
@@ -136,7 +145,7 @@ def load_recipe(revision: int = 0, ref: str = KUBERNETES) -> Recipe:
         )
     chosen = revision or known[-1]
     paths = _paths(name, chosen)
-    return Recipe(name, chosen, paths, _read_sources(paths[_SOURCES])[name])
+    return Recipe(name, chosen, paths, with_own_release(name, _read_sources(paths[_SOURCES])[name]))
 
 
 def revision_up_to(revision: int, ref: str) -> int:
