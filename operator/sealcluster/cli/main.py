@@ -35,7 +35,7 @@ GROUPS = {
         "status": "Show the state of a cluster and its hosts.",
         "list": "List the clusters.",
         "ui": "Show all clusters in a browser.",
-        "kubeconfig": "Print the admin kubeconfig of a cluster, or a short-lived one for a person.",
+        "kubeconfig": "Print the admin kubeconfig, or a personal one.",
         "proxy": "Let kubectl reach a cluster through SSH.",
         "exec": "Run a command as root on the hosts.",
     },

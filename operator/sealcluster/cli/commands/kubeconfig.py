@@ -23,7 +23,7 @@ def kubeconfig(
     group: Annotated[list[str] | None, typer.Option(metavar="NAME", help="Group of that person. Repeatable.")] = None,
     valid: Annotated[str | None, typer.Option(metavar="DURATION", help=f"Time until it expires (default: {DEFAULT_VALIDITY}).")] = None,
 ) -> None:
-    """Print the admin kubeconfig of a cluster, or a short-lived one for a person.
+    """Print the admin kubeconfig, or a personal one.
 
     A person has only the rights that role bindings give to the user and the groups. The kubeconfig cannot be revoked.
     """
