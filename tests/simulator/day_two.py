@@ -35,7 +35,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
-from simulator import add_ons, clock, specs
+from simulator import add_ons, clock, logins, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
@@ -76,6 +76,8 @@ FIRST_WITH_STORAGE = 70000
 """From this seed on, clusters have more hosts, and replicated storage with a gate. Some hosts get local volumes."""
 FIRST_WITH_UPGRADE_CHECKS = 80000
 """From this seed on, an upgrade meets a feature gate that it drops, and a host with pods and volumes is lost."""
+SEEDS_WITH_LOGINS = range(60000, 70000)
+"""In these seeds, the API server's authentication file is set, changed, refused and removed between the other operations."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
 FOREIGN_NAMES = ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]
 _FOREIGN_KEYS = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}}}
@@ -103,6 +105,9 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
             size, names = rng.choice(((1, 2), (1, 2), (1, 3), (3, 1))), _with_storage(rng, names)
         for name in UPGRADE_CHECKS if seed >= FIRST_WITH_UPGRADE_CHECKS and origin != ["adopt"] else ():
             names.insert(rng.randrange(len(names) + 1), name)
+        if seed in SEEDS_WITH_LOGINS:
+            for name in rng.choices(tuple(LOGINS), weights=(3, 2, 1), k=rng.randrange(2, 4)):
+                names.insert(rng.randrange(len(names) + 1), name)
         return size, [*origin, *names]
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
@@ -147,7 +152,9 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | STORAGE | UPGRADE_CHECKS | ORIGINS)[name](administrator)
+                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS)[name](
+                    administrator
+                )
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -179,6 +186,8 @@ class Administrator:
         """Machines that never return."""
         self._removed: dict[str, dict[str, Any]] = {}
         """Entries that were taken out of spec.hosts."""
+        self._issuer = ""
+        """What the authentication file names."""
         sim.on_report = self._checks.report
         add_ons.push(sim)
 
@@ -214,10 +223,13 @@ class Administrator:
         self._sim.model.control_planes.pod_network.closed_tunnels.clear()
         for host in self._spec["hosts"]:
             host["maintenance"] = False
+        if self._issuer == logins.REFUSED:
+            await self.change_logins()
         self._give_up_lost_hosts()
         for _ in range(round(PATIENCE * (1 if self._checks.storage is None else 2) / 30)):
             if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
                 self._checks.add_ons()
+                self._checks.logins(self._issuer)
                 return "Ready"
             self._do_as_asked()
         if self._lost and (last := self._report()) is not None and names_a_way_out(last):
@@ -573,6 +585,25 @@ class Administrator:
             volumes.add_local_volume(add_ons.api(self._sim), host["name"], f"data-{host['name']}", pod=f"db-{host['name']}")
         await self.wait(20)
 
+    def _set_issuer(self, issuer: str) -> None:
+        if self._spec.get("images"):  # validation refuses the file without images
+            self._issuer, self._spec["apiServer"] = issuer, logins.API_SERVER
+            logins.set_issuer(self._sim, issuer)
+            self._apply()
+
+    async def change_logins(self) -> None:
+        """Give the API servers an authentication file, or another one."""
+        self._set_issuer(f"issuer-{self._new_value()}.example")
+
+    async def break_logins(self) -> None:
+        """Give them one that they refuse. It stays until the next change, or until the repair."""
+        self._set_issuer(logins.REFUSED)
+
+    async def remove_logins(self) -> None:
+        """Take the authentication file out of the spec."""
+        self._issuer, self._spec["apiServer"] = "", None
+        self._apply()
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -624,6 +655,11 @@ STORAGE: dict[str, Callable[[Administrator], Awaitable[None]]] = {
 UPGRADE_CHECKS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "dropped-gate": Administrator.upgrade_with_dropped_gate,
     "lost-workloads": Administrator.lose_workloads,
+}
+LOGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "logins": Administrator.change_logins,
+    "refused-logins": Administrator.break_logins,
+    "removed-logins": Administrator.remove_logins,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

@@ -20,6 +20,9 @@ API_SERVER_MANIFEST = "kube-apiserver.yaml"
 ETCD_MANIFEST = "etcd.yaml"
 """The directory of static pods, and two of its files."""
 
+API_SERVER_FILES = "/etc/kubernetes/pki/api-server"
+"""Directory with the files of `spec.apiServer`. API servers mount its parent anyway."""
+
 CLEANED = (
     *("/etc/kubernetes", "/etc/cni", "/var/lib/cni", "/var/lib/etcd", "/var/lib/kubelet", "/var/lib/calico", "/var/lib/kube-proxy"),
     *("/var/log/pods", "/var/log/containers", "/var/log/kubernetes", "/var/log/calico", "/run/flannel", "/run/calico", "/run/cilium"),
