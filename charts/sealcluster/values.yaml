@@ -63,6 +63,16 @@ operator:
   # Additional environment variables, as in a container.
   extraEnv: []
 
+selfManaged:
+  # The operator also manages the cluster in which it runs. Its pods then use the network of control-plane hosts, one pod on each at most.
+  enabled: false
+  # Name of that cluster's SealCluster, in the namespace of the release. SealCluster sets it when it installs the chart.
+  cluster: ""
+  # Port of the API server on each control-plane host. SealCluster sets it when it installs the chart.
+  apiServerPort: 6443
+  # Port for probes and metrics on these hosts. It replaces `operator.listenPort`.
+  listenPort: 10280
+
 contentStore:
   # Maximum size of the store for unpacked cluster images. The oldest content is removed first. Keep the limit below the size of the volume.
   limit: 40Gi

@@ -68,6 +68,34 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if gt (int .Values.operator.replicas) 1 }}true{{ end }}
 {{- end }}
 
+{{- define "sealcluster.selfManaged" -}}
+{{- if (.Values.selfManaged).enabled }}true{{ end }}
+{{- end }}
+
+{{- define "sealcluster.listenPort" -}}
+{{- if include "sealcluster.selfManaged" . }}{{ .Values.selfManaged.listenPort }}{{ else }}{{ .Values.operator.listenPort }}{{ end }}
+{{- end }}
+
+{{- /* On control-plane hosts, and one pod on each at most, because they share the host's ports. */}}
+{{- define "sealcluster.placement" -}}
+hostNetwork: true
+dnsPolicy: Default
+nodeSelector: {{- toYaml (merge (dict "node-role.kubernetes.io/control-plane" "") .Values.nodeSelector) | nindent 2 }}
+tolerations:
+- {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
+- {key: node-role.kubernetes.io/master, operator: Exists, effect: NoSchedule}
+{{- if not (include "sealcluster.replicated" .) }}
+# The only operator must also start on its own host while that is drained.
+- {key: node.kubernetes.io/unschedulable, operator: Exists, effect: NoSchedule}
+{{- end }}
+# A Node without a pod network is not Ready, and this pod repairs that.
+- {key: node.kubernetes.io/not-ready, operator: Exists}
+- {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 120}
+{{- with .Values.tolerations }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
 {{- define "sealcluster.hasExtraCA" -}}
 {{- if or .Values.extraCA.pem .Values.extraCA.configMap.name .Values.extraCA.secret.name }}true{{ end }}
 {{- end }}

@@ -8,12 +8,26 @@
 - name: SEALCLUSTER_LEASE
   value: {{ .Release.Namespace }}/{{ include "sealcluster.fullname" . }}
 {{- end }}
+{{- if include "sealcluster.selfManaged" . }}
+{{- if and .Values.watch.namespaces (not (has .Release.Namespace .Values.watch.namespaces)) }}
+{{- fail (printf "watch.namespaces: add %s, which holds the SealCluster of the operator's own cluster" .Release.Namespace) }}
+{{- end }}
+- name: SEALCLUSTER_OWN_CLUSTER
+  value: {{ .Release.Namespace }}/{{ required "selfManaged.cluster: name the SealCluster of the cluster in which the operator runs" .Values.selfManaged.cluster }}
+# The API server of the pod's own host needs neither kube-proxy nor DNS.
+- name: KUBERNETES_SERVICE_HOST
+  valueFrom:
+    fieldRef:
+      fieldPath: status.hostIP
+- name: KUBERNETES_SERVICE_PORT
+  value: {{ .Values.selfManaged.apiServerPort | quote }}
+{{- end }}
 - name: SEALCLUSTER_NAMESPACES
   value: {{ join "," .Values.watch.namespaces | quote }}
 - name: SEALCLUSTER_LISTEN_ADDRESS
   value: {{ $operator.listenAddress | quote }}
 - name: SEALCLUSTER_LISTEN_PORT
-  value: {{ $operator.listenPort | quote }}
+  value: {{ include "sealcluster.listenPort" . | quote }}
 - name: SEALCLUSTER_LOG_FORMAT
   value: {{ $operator.logFormat }}
 - name: SEALCLUSTER_LOG_LEVEL

@@ -1,4 +1,5 @@
 {{- $replicated := include "sealcluster.replicated" . }}
+{{- $selfManaged := include "sealcluster.selfManaged" . }}
 {{- $store := .Values.contentStore.persistence }}
 {{- if and $replicated $store.enabled (not (has "ReadWriteMany" $store.accessModes)) }}
 {{- fail "operator.replicas: more than one replica needs a store that all can mount; set contentStore.persistence.accessModes to [ReadWriteMany], or disable contentStore.persistence" }}
@@ -15,8 +16,13 @@ spec:
     {{- if $replicated }}
     type: RollingUpdate
     rollingUpdate: # written out, so that a server-side apply of fewer replicas removes it
+      {{- if $selfManaged }}
+      maxSurge: 0 # there may be no further control-plane host
+      maxUnavailable: 1
+      {{- else }}
       maxSurge: 1
       maxUnavailable: 0
+      {{- end }}
     {{- else }}
     # Stop the old operator before starting the new one: without a Lease, they would fence each other.
     type: Recreate
@@ -37,6 +43,9 @@ spec:
         {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: operator
+        {{- if $selfManaged }}
+        sealcluster.io/self-managed: {{ if $replicated }}replicated{{ else }}alone{{ end }}
+        {{- end }}
         {{- with .Values.extraCA.pem }}
         checksum/extra-ca: {{ sha256sum . }}
         {{- end }}
@@ -48,7 +57,7 @@ spec:
       automountServiceAccountToken: true
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ add .Values.operator.exitSeconds 10 }}
-      {{- with .Values.priorityClassName }}
+      {{- with .Values.priorityClassName | default (ternary "system-cluster-critical" "" (ne $selfManaged "")) }}
       priorityClassName: {{ . }}
       {{- end }}
       {{- with .Values.imagePullSecrets }}
@@ -63,7 +72,7 @@ spec:
         env: {{- include "sealcluster.env" . | nindent 8 }}
         ports:
         - name: http
-          containerPort: {{ .Values.operator.listenPort }}
+          containerPort: {{ include "sealcluster.listenPort" . }}
           protocol: TCP
         {{- if (.Values.ui).enabled }}
         - name: ui
@@ -89,11 +98,15 @@ spec:
         {{- end }}
         volumeMounts: {{- include "sealcluster.mounts" . | nindent 8 }}
       volumes: {{- include "sealcluster.volumes" . | nindent 6 }}
+      {{- if $selfManaged }}
+      {{- include "sealcluster.placement" . | nindent 6 }}
+      {{- else }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 6 }}
+      {{- end }}
       {{- end }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}

@@ -12,7 +12,7 @@ spec:
   selector: {{- include "sealcluster.selector" . | nindent 4 }}
   ports:
   - name: http
-    port: {{ .Values.operator.listenPort }}
+    port: {{ include "sealcluster.listenPort" . }}
     targetPort: http
     protocol: TCP
 {{- end }}

@@ -45,6 +45,9 @@ TAKE_OVER_ANNOTATION = f"{GROUP}/take-over"
 """The value of status.takeOver: manage the cluster with these records and the hosts' keys, although the hosts have seen newer records or
 another manager. Each value is valid only once."""
 
+TAKEN_BACK_ANNOTATION = f"{GROUP}/taken-back"
+"""Set by `sealcluster take-back`: the command line manages the cluster, and the operator leaves it alone."""
+
 ACCEPT_ANNOTATION = f"{GROUP}/accept"
 """Names of the differences that the conversion of an adopted cluster may make, separated by commas. `*` stands for any text, and
 `<host>=<name>` accepts a difference on one host only."""

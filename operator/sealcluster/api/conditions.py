@@ -114,6 +114,7 @@ class Reason(StrEnum):
     KUBEADM_INIT_FAILED = "KubeadmInitFailed"
     STATE_CONFLICT = "StateConflict"
     FENCED = "Fenced"
+    NEEDS_COMMAND_LINE = "NeedsCommandLine"
 
     # ControlPlaneHealthy, EtcdHealthy
     CONTROL_PLANE_UNHEALTHY = "ControlPlaneUnhealthy"

@@ -18,7 +18,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read_documents, unreadable
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.ports import HostTarget, Management
+from sealcluster.core.ports import PKI, ApiServer, HostTarget, Management
 from sealcluster.images.mirror import Mirror
 
 if TYPE_CHECKING:
@@ -117,6 +117,10 @@ class Connections:
     def ports(self, management: Management) -> Ports:
         """Returns the engine's ports for one cluster."""
         return self._adapters.ports(management)
+
+    async def api(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> KubeClient | None:
+        """Returns a client for one of these API servers that is ready; None if none is."""
+        return await self._adapters.workloads.open(cluster, endpoints, domain, pki).client()
 
     def shell(self, target: HostTarget) -> Shell:
         """Returns a host on which to run commands."""

@@ -21,6 +21,7 @@ GROUPS = {
         "retry": "Resume with the manifest that was applied last.",
         "adopt": "Take over a cluster of kubeadm or sealos.",
         "pivot": "Hand a cluster over to an operator.",
+        "take-back": "Take a self-managed cluster back from its operator.",
         "delete": "Clean and release the hosts, or leave them running.",
     },
     "Prepare": {

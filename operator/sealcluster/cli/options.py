@@ -155,6 +155,9 @@ class ClusterOptions:
         ),
     ] = None
     add_ons: AddOnsOption = None
+    self_managed: Annotated[
+        bool, typer.Option("--self-managed", help="Install the operator in the cluster, and hand the cluster over to it.")
+    ] = False
     values: Annotated[
         list[str] | None, typer.Option("--set", metavar="IMAGE.KEY=VALUE", help="Value of an add-on or a chart. Repeatable.")
     ] = None

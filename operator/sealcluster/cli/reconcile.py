@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from typing import NoReturn
 
 import typer
 
@@ -13,9 +14,10 @@ from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
 from sealcluster.cli.hosts.targets import mention_proxy
+from sealcluster.cli.input.own_operator import refuse_other_version, refuse_unreachable_images
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
-from sealcluster.cli.options import Format, WaitOptions
+from sealcluster.cli.options import Format, RegistryOptions, WaitOptions
 from sealcluster.cli.output.report_changes import last_output
 from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
@@ -30,6 +32,7 @@ from sealcluster.engine.state_store import created_from
 from sealcluster.rules.etcd_snapshots import without_snapshot
 from sealcluster.rules.host_removal import what_is_left
 from sealcluster.rules.lost_records import former_cluster
+from sealcluster.rules.self_management import operator_entry, replaces_operator
 from sealcluster.status.builder import History
 from sealcluster.status.conditions import moment, timestamp
 from sealcluster.status.preflight_report import all_checks, dumps
@@ -47,12 +50,15 @@ def apply_request(
 ) -> None:
     """Brings the cluster to the requested state, then exits with a code that tells the result. Calls `stored` once the request is on record."""
     records = Records(context.common.root, request.cluster.name)
+    if _is_left_to_operator(context, command, records, request.cluster):
+        raise typer.Exit(0 if _apply_inside(context, records, request, wait, output, stored) else errors.BLOCKED)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
         if _is_outdated(context, records, before, request):
             raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
         validate_request(context, records, before, request.cluster)
+        refuse_unreachable_images(request.cluster.spec, _settings(records, request))
         _check_lost_hosts(context, records, request.cluster, wait)
         cluster = _store(context, records, before, request)
         if command == "retry":
@@ -61,7 +67,58 @@ def apply_request(
             records.settle()
         stored()
         report = _reconcile(context, records, cluster, wait, output)
-    raise typer.Exit(0 if report.ready else errors.BLOCKED)
+    _end(context, command, records, report, wait)
+
+
+def _end(context: Context, command: str, records: Records, report: Report, wait: WaitOptions) -> NoReturn:
+    """Hands a Ready cluster over if it is to manage itself, then exits with a code that tells the result."""
+    if not report.ready or operator_entry(report.view.spec) is None:
+        raise typer.Exit(0 if report.ready else errors.BLOCKED)
+    from sealcluster.cli.self_managed import follow, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    with cluster_lock.hold(records.directory, command):
+        if context.environment.run(records.management.load_state())[0] != report.view.state:
+            raise TransientError(f"handing over {records.name}: another command has just changed it", remedy="run the same command again")
+        transfer.hand_over(context, records)
+    raise typer.Exit(0 if follow.follow(context, records, {}, wait.timeout_seconds, Format.TEXT) else errors.BLOCKED)
+
+
+def _is_left_to_operator(context: Context, command: str, records: Records, wanted: SealCluster) -> bool:
+    """Returns True if the operator inside the cluster does the work. First finishes a handover to it that was interrupted.
+
+    For another version of that operator, the cluster is taken back: only this package can assemble its image.
+    """
+    destination = handover.load(records.directory)
+    if destination is None or not destination.inside:
+        return False
+    from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    if replaces_operator(records.require_applied().spec, wanted.spec):
+        refuse_other_version(wanted.spec)
+        with cluster_lock.hold(records.directory, command):
+            transfer.take_back(context, records)
+        print_message(f"the command line manages {records.name} until its operator is updated")
+        return False
+    if not destination.complete:
+        with cluster_lock.hold(records.directory, command):
+            transfer.hand_over(context, records)
+    return True
+
+
+def _apply_inside(
+    context: Context, records: Records, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None]
+) -> bool:
+    """Checks the request, and passes it on to the operator inside the cluster. Returns True if that makes the cluster Ready."""
+    from sealcluster.cli.self_managed import changes  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    before = records.require_applied()
+    if _is_outdated(context, records, before, request):
+        raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
+    validate_request(context, records, before, request.cluster)
+    refuse_unreachable_images(request.cluster.spec, _settings(records, request))
+    _check_lost_hosts(context, records, request.cluster, wait)
+    records.store_settings(_settings(records, request))
+    return changes.change(context, records, with_credentials(records, request), wait, output, stored)
 
 
 def converge_annotated(
@@ -71,6 +128,11 @@ def converge_annotated(
 
     `without`: lost hosts to remove from the spec first.
     """
+    if _is_left_to_operator(context, command, records, records.require_applied()):
+        from sealcluster.cli.self_managed import changes  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+        _check_lost_hosts(context, records, records.require_applied(), wait)
+        raise typer.Exit(0 if changes.ask(context, records, annotations, wait) else errors.BLOCKED)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         cluster = records.require_applied()  # another command may have changed it while this one asked the user
@@ -82,7 +144,7 @@ def converge_annotated(
         if without:
             records.store_applied(cluster)
         report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
-    raise typer.Exit(0 if report.ready else errors.BLOCKED)
+    _end(context, command, records, report, wait)
 
 
 def delete_cluster(context: Context, request: Request, wait: WaitOptions, annotations: Mapping[str, str] | None = None) -> None:
@@ -174,14 +236,21 @@ def _store(context: Context, records: Records, before: SealCluster | None, reque
     cluster = with_generation(before, request.cluster)
     for (kind, name), data in request.referenced.items():
         context.environment.run(records.management.put(kind, name, data))
-    settings = Settings() if request.draft and request.draft.afresh else records.settings()
-    records.store_settings(
-        settings.updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
-    )
+    records.store_settings(_settings(records, request))
     if request.draft:
         records.store_before_run(cluster, request.draft.settled)
     records.store_applied(cluster)
     return cluster
+
+
+def settings_for(records: Records, options: RegistryOptions, *, afresh: bool) -> Settings:
+    """Returns the registry settings with these options. `afresh`: without the stored ones."""
+    settings = Settings() if afresh else records.settings()
+    return settings.updated(options.insecure_registry, options.registry_ca, options.mirror)
+
+
+def _settings(records: Records, request: Request) -> Settings:
+    return settings_for(records, request.registries, afresh=bool(request.draft and request.draft.afresh))
 
 
 def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, output: Format) -> Report:

@@ -31,7 +31,9 @@ def main() -> int:
             no_proxy=settings.no_proxy,
             mirror=settings.mirror,
         )
-        return Manager(client, adapters, settings.instance, settings.argocd_namespace, settings.namespaces)
+        return Manager(
+            client, adapters, settings.instance, settings.argocd_namespace, settings.namespaces, own_cluster=settings.own_cluster
+        )
 
     return run_operator(make_manager, settings)
 

@@ -21,8 +21,17 @@ class Manager:
     """Everything is called in the main event loop. If `argocd_namespace` is set, Ready clusters are also registered in Argo CD."""
 
     def __init__(
-        self, client: KubeClient, adapters: Adapters, instance: str, argocd_namespace: str = "", namespaces: Sequence[str] = ()
+        self,
+        client: KubeClient,
+        adapters: Adapters,
+        instance: str,
+        argocd_namespace: str = "",
+        namespaces: Sequence[str] = (),
+        *,
+        own_cluster: tuple[str, str] | None = None,
     ) -> None:
+        """`own_cluster`: namespace and name of the SealCluster of the cluster in which this operator runs."""
+        self._own_cluster = own_cluster
         self._client = client
         self._adapters = adapters
         self._instance = instance
@@ -85,7 +94,15 @@ class Manager:
             reconciler = None
         if reconciler is None:
             reconciler = Reconciler(
-                self._client, self._adapters, self._instance, body, self._durations, self._pace, self._gone, inherited=inherited
+                self._client,
+                self._adapters,
+                self._instance,
+                body,
+                self._durations,
+                self._pace,
+                self._gone,
+                inherited=inherited,
+                inside=key == self._own_cluster,
             )
             self._reconcilers[key] = reconciler
         reconciler.update(body)

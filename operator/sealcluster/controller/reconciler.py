@@ -10,7 +10,16 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Protocol
 
-from sealcluster.api import FINALIZER, RETRY_ANNOTATION, DeletionPolicy, InvalidSealCluster, SealCluster, SealClusterSpec, parse
+from sealcluster.api import (
+    FINALIZER,
+    RETRY_ANNOTATION,
+    TAKEN_BACK_ANNOTATION,
+    DeletionPolicy,
+    InvalidSealCluster,
+    SealCluster,
+    SealClusterSpec,
+    parse,
+)
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.validation.immutable_fields import validate_change
@@ -32,6 +41,7 @@ from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.status import StatusWriter
 from sealcluster.render.kubeadm.value_types import type_errors
+from sealcluster.rules.self_management import from_outside, refused_inside
 from sealcluster.status.report import superseded
 
 log = logging.getLogger("sealcluster.controller")
@@ -68,6 +78,7 @@ class Reconciler:
     """Runs one task for the object with this UID, until the object is gone or `stop` is called. `gone` is called if the watch did not tell us.
 
     `inherited`: another operator has managed it until now. It may have been deleted without our notice, so it is read first.
+    `inside`: this operator runs in the cluster.
     """
 
     def __init__(
@@ -81,6 +92,7 @@ class Reconciler:
         gone: Callable[[Reconciler], None],
         *,
         inherited: bool = False,
+        inside: bool = False,
     ) -> None:
         meta = body["metadata"]
         self.namespace, self.name, self.uid = str(meta["namespace"]), str(meta["name"]), str(meta["uid"])
@@ -92,6 +104,7 @@ class Reconciler:
         self._pace = pace
         self._gone = gone
         self._inherited = inherited
+        self._inside = inside
         self._body: Body = body
         self._changed = asyncio.Event()
         self._management = KubeManagement(client, self.namespace, self.name)
@@ -206,6 +219,10 @@ class Reconciler:
         if self._purged:
             await self._release()  # the API server did not accept it the first time
             return
+        if TAKEN_BACK_ANNOTATION in (meta.get("annotations") or {}) and not meta.get("deletionTimestamp"):
+            remedy = f"to hand it over again, which replaces this object: sealcluster retry {self.name}"
+            await self._leave_to_command_line(f"the command line has taken the cluster back, so nothing is done here; {remedy}")
+            return
         try:
             cluster = parse({**self._body, "status": {}})  # another release may have written values that this one does not know
         except InvalidSealCluster as error:
@@ -219,8 +236,7 @@ class Reconciler:
                 return
         else:
             await self._update_finalizer(self._finalizer.add)
-            errors = validate(cluster.spec) or await self._type_errors(cluster) or await self._immutable_field_errors(cluster)
-            if errors:
+            if errors := await self._errors(cluster):
                 await self._refuse(errors)
                 return
             self._accepted = cluster.spec
@@ -290,6 +306,20 @@ class Reconciler:
         return version, self._body.get("status")
 
     # --- validation --------------------------------------------------------------------------------------------
+    async def _errors(self, cluster: SealCluster) -> list[FieldError]:
+        """Return why the spec is refused; empty if it is accepted."""
+        errors = validate(cluster.spec) or await self._type_errors(cluster) or await self._immutable_field_errors(cluster)
+        if errors or not self._inside or cluster.spec == self._accepted:
+            return errors
+        record, _ = await self._management.load_state()
+        before = accepted_spec(record)
+        return [] if record is None or before is None else list(refused_inside(self.name, before, cluster.spec, record))
+
+    async def _leave_to_command_line(self, message: str) -> None:
+        await self._stop_engine()
+        self.report = None
+        self._status.stand_back(Reason.NEEDS_COMMAND_LINE, message)
+
     async def _refuse(self, errors: Sequence[FieldError]) -> None:
         """Report an invalid spec. The last accepted one stays in force; if there is none, nothing is done until the spec changes."""
         more = f" (and {len(errors) - 3} more)" if len(errors) > 3 else ""
@@ -341,6 +371,10 @@ class Reconciler:
             else:
                 await self._purge()
                 await self._release()
+        elif self._inside and cluster.spec.deletion_policy is DeletionPolicy.RESET:
+            reset = from_outside(self.name, f"sealcluster delete {self.name} --reset")
+            keep = "to keep the cluster and delete only this object, set spec.deletionPolicy to Retain"
+            await self._leave_to_command_line(f"the operator cannot clean the hosts on which it runs; {reset}; {keep}")
         else:
             return False
         return True
@@ -392,6 +426,7 @@ class Reconciler:
             labels=dict(meta.get("labels") or {}),
             retry=annotations.get(RETRY_ANNOTATION, ""),
             refused=refused,
+            inside=self._inside,
         )
 
     def _start_engine(self, desired: Desired) -> None:

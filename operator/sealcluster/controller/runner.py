@@ -7,6 +7,7 @@ import logging
 import signal
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 from contextlib import asynccontextmanager
+from pathlib import Path
 from typing import Any
 
 from sealcluster.api import GROUP, PLURAL, VERSION
@@ -69,6 +70,8 @@ class Operator:
         """Those on which this process works."""
         self._manager: Manager | None = None
         self._source: EventSource | None = None
+        self._authorities: tuple[Path, bytes] | None = None
+        """For an operator that manages its own cluster: the file with that cluster's certificate authorities, and what it held at the start."""
         self.port = 0
         """Port of the probes and metrics; 0 until they are served."""
 
@@ -76,6 +79,8 @@ class Operator:
         """Run until `stop` is set."""
         settings = self._settings
         transport = await self._connect()
+        if settings.own_cluster is not None and (path := (await transport.identity()).ca_path):
+            self._authorities = Path(path), await asyncio.to_thread(Path(path).read_bytes)
         metrics = Metrics(self._reports, self._traffic, self._durations, self._share)
         try:
             probes = ProbeServer(
@@ -163,6 +168,9 @@ class Operator:
         return False
 
     def _not_alive(self) -> str:
+        """Connections keep the authorities with which they were set up, and API servers prove themselves only to the last ones before theirs."""
+        if self._authorities is not None and self._authorities[0].read_bytes() != self._authorities[1]:
+            return "the cluster has new certificate authorities, which a restart loads"
         healthy = self._manager is None or self._manager.healthy
         return "" if healthy else "a reconciler crashed; the log has its traceback"
 

@@ -54,7 +54,7 @@ def _mirror(text: str) -> Mirror:
         raise ValueError(f"{error.message.partition(': ')[2]}; {error.remedy}") from error
 
 
-def _lease(text: str) -> tuple[str, str] | None:
+def _namespaced(text: str) -> tuple[str, str] | None:
     if text and not re.fullmatch(r"[a-z0-9.-]+/[a-z0-9.-]+", text):
         raise ValueError("must be NAMESPACE/NAME")
     namespace, _, name = text.partition("/")
@@ -107,8 +107,10 @@ class Settings(BaseSettings):
     """Port of the live page. 0 selects a free port."""
     exit_seconds: float = 20.0
     """Maximum time for a shutdown, in seconds. Must be less than the pod's terminationGracePeriodSeconds."""
-    lease: Annotated[tuple[str, str] | None, _from_text(_lease)] = None
+    lease: Annotated[tuple[str, str] | None, _from_text(_namespaced)] = None
     """Lease in the management cluster, as ``NAMESPACE/NAME``. Operators with the same Lease share the clusters. Default: this one manages all."""
+    own_cluster: Annotated[tuple[str, str] | None, _from_text(_namespaced)] = None
+    """SealCluster of the cluster in which this operator runs, as ``NAMESPACE/NAME``. Default: none."""
     instance: str = Field(default_factory=socket.gethostname)
     """Name of this process in state records and events. Default: the host name, which is the pod's name."""
 

@@ -87,6 +87,11 @@ class StatusReporter:
             self._refused = (str(reason), message)
             self._event(str(reason), message, warning=True)
 
+    def stand_back(self, reason: Reason, message: str) -> None:
+        """The spec is valid, but this operator must not act on it. No engine runs."""
+        self._durations.add(self._phases.interrupt(self._now()))
+        self._assess(Assessment(blocked=Cause(reason, message), deleting=self._deleting))
+
     def trouble(self, reason: Reason, message: str) -> None:
         """Something failed that may pass by itself."""
         cause = Cause(Reason.PROGRESSING_WITH_RETRY, f"{message}; retrying")

@@ -113,6 +113,8 @@ class ObservedCluster:
     annotations: Mapping[str, str] = field(default_factory=dict)
     keeps_annotations: bool = True
     """See `Desired`."""
+    inside: bool = False
+    """See `Desired`."""
     labels: Mapping[str, str] = field(default_factory=dict)
     config_texts: Mapping[tuple[str, str, str], str] = field(default_factory=dict, repr=False)
     """Texts that the spec takes from Secrets and ConfigMaps, by kind, name and key."""

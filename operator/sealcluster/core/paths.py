@@ -15,6 +15,9 @@ SNAPSHOT_TIMER = "sealcluster-snapshot.timer"
 RECORDS_COPY = "/var/lib/sealcluster/records.json"
 """The copy of its records on these hosts."""
 
+OPERATOR_NAMESPACE = "sealcluster-system"
+"""Holds the operator. In a cluster that manages itself, it also holds that cluster's SealCluster and records."""
+
 MANIFESTS = "/etc/kubernetes/manifests"
 API_SERVER_MANIFEST = "kube-apiserver.yaml"
 ETCD_MANIFEST = "etcd.yaml"

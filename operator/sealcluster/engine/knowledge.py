@@ -181,6 +181,7 @@ class Knowledge:
             backups=self.backup_store.found,
             annotations=dict(self.desired.annotations),
             keeps_annotations=self.desired.keeps_annotations,
+            inside=self.desired.inside,
             labels=dict(self.desired.labels),
         )
 

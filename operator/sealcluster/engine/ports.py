@@ -27,6 +27,8 @@ class Desired:
     """Why the object's newest spec was refused. `spec` is then the last accepted one."""
     keeps_annotations: bool = True
     """False for the command line, whose annotations last for one command: a missing one takes no request back."""
+    inside: bool = False
+    """True if the operator runs in this cluster, which also holds the records."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,7 @@ def held(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhaseP
         return plans
     return {
         name: plan
-        if _goes_on(phases[name])
+        if _goes_on(view, phases[name])
         else replace(plan, actions=tuple(replace(a, waiting_for=hold.waiting_for, watch=()) for a in plan.actions))
         for name, plan in plans.items()
     }
@@ -42,11 +42,12 @@ def held(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhaseP
 def forbidden(view: ClusterView, phases: Mapping[str, Phase]) -> set[str]:
     """Names of the phases whose running actions must end now, because the records have turned out to be old."""
     outdated = view.hold is not None and view.hold.take_over
-    return {name for name, phase in phases.items() if outdated and not _goes_on(phase)}
+    return {name for name, phase in phases.items() if outdated and not _goes_on(view, phase)}
 
 
-def _goes_on(phase: Phase) -> bool:
-    return phase.local or not phase.needs_records
+def _goes_on(view: ClusterView, phase: Phase) -> bool:
+    """A restore brings an operator inside the cluster back with old records. Even its snapshots would fence the command that restores."""
+    return phase.local or not (phase.needs_records or view.inside)
 
 
 class RecordsGuard:

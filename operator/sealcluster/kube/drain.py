@@ -6,22 +6,36 @@ import asyncio
 from collections.abc import Mapping
 from typing import Any
 
+from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.ports import DrainPods
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Unavailable
 from sealcluster.kube.resources import PODS
 
 MIRROR = "kubernetes.io/config.mirror"
+OWN_OPERATOR = "sealcluster.io/self-managed"
+"""Annotation of the pods of an operator that manages the cluster in which it runs: `alone` or `replicated`."""
 MAX_CONCURRENT = 8
 """Maximum number of concurrent evictions."""
 
 
 def needs_eviction(pod: Mapping[str, Any]) -> bool:
-    """True if a drain must evict this pod. DaemonSet pods, mirror pods of the kubelet, and finished pods stay."""
+    """True if a drain must evict this pod. DaemonSet pods, mirror pods of the kubelet, and finished pods stay.
+
+    So does the cluster's only operator: it has no other host to go to, and nobody would finish the drain.
+    """
     metadata = pod["metadata"]
+    if _own_operator(pod) == "alone":
+        return False
     if MIRROR in (metadata.get("annotations") or {}) or (pod.get("status") or {}).get("phase") in {"Succeeded", "Failed"}:
         return False
     return not any(owner.get("controller") and owner.get("kind") == "DaemonSet" for owner in metadata.get("ownerReferences") or ())
+
+
+def _own_operator(pod: Mapping[str, Any]) -> str:
+    """Return the annotation of the cluster's own operator. Pods of other namespaces cannot exempt themselves with it."""
+    metadata = pod["metadata"]
+    return str((metadata.get("annotations") or {}).get(OWN_OPERATOR, "")) if metadata.get("namespace") == OPERATOR_NAMESPACE else ""
 
 
 def eviction_blocker(pod: Mapping[str, Any], *, force: bool, empty_dir: bool) -> str:
@@ -31,7 +45,8 @@ def eviction_blocker(pod: Mapping[str, Any], *, force: bool, empty_dir: bool) ->
     if not force and not any(owner.get("controller") for owner in metadata.get("ownerReferences") or ()):
         return f"{name}: no controller would recreate it; delete it, or set spec.rollout.drain.force"
     volumes = (pod.get("spec") or {}).get("volumes") or ()
-    if not empty_dir and any("emptyDir" in volume for volume in volumes):
+    has_data = any("emptyDir" in volume for volume in volumes) and not _own_operator(pod)  # the operator's are caches
+    if has_data and not empty_dir:
         return f"{name}: its emptyDir volume would be lost; delete it, or set spec.rollout.drain.deleteEmptyDirData"
     return ""
 

@@ -99,7 +99,7 @@ class Handover:
         todo = {(piece.kind, piece.name) for piece in pieces if piece.todo != KEEP}
         for (kind, name), data in parcel.texts.items():
             if (kind, name) in todo:
-                await self._client.create(_resource(kind), _object(kind, name, data), self._namespace)
+                await self._client.create(resource_of(kind), _object(kind, name, data), self._namespace)
         if parcel.pki is not None and ("Secret", f"{self._name}-{REQUIRED[0]}") in todo:
             await self._management.create_pki(parcel.pki)
         if parcel.kubeconfig is not None and ("Secret", f"{self._name}-kubeconfig") in todo:
@@ -137,7 +137,7 @@ class Handover:
 
     async def _text(self, kind: str, name: str, data: Mapping[str, str], *, done: bool) -> Piece:
         """Compare a user's Secret or ConfigMap. Before the pivot a different content belongs to someone else; afterwards users may change it."""
-        there = await self._client.find(_resource(kind), name, self._namespace)
+        there = await self._client.find(resource_of(kind), name, self._namespace)
         if there is not None and not done:
             found = secret_data.decode({"kind": kind, **there})
             if found != {key: value.encode() for key, value in data.items()}:
@@ -153,7 +153,17 @@ class Handover:
         return f"{self._namespace}/{self._name}-{suffix}"
 
 
-def _resource(kind: str) -> Resource:
+async def put_text(client: KubeClient, namespace: str, kind: str, name: str, data: Mapping[str, str]) -> None:
+    """Create a user's Secret or ConfigMap, or replace all its keys."""
+    wanted, there = _object(kind, name, data), await client.find(resource_of(kind), name, namespace)
+    if there is None:
+        await client.create(resource_of(kind), wanted, namespace)
+    elif (there.get("data") or {}) != wanted["data"]:
+        await client.patch(resource_of(kind), name, {"data": dict.fromkeys(there.get("data") or ()) | wanted["data"]}, namespace)
+
+
+def resource_of(kind: str) -> Resource:
+    """The resource of a Secret or ConfigMap."""
     return CONFIGMAPS if kind == "ConfigMap" else SECRETS
 
 

@@ -87,6 +87,15 @@ class KubeWorkload:
             log.warning("observing the cluster: %s", error)
         return ClusterFacts()
 
+    async def client(self) -> KubeClient | None:
+        """Return a client for an API server that is ready; None if none is."""
+        ready = await self._probe()
+        endpoint = next((endpoint for endpoint in self._endpoints if endpoint.host in ready), None)
+        if endpoint is None:
+            return None
+        transport, _ = await self._session()
+        return KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=2, retry_timeout=REQUEST_SECONDS)
+
     async def network_objects(self) -> NetworkObjects:
         """Read the objects that the pod network, Services and DNS consist of."""
         return await self._call(network_objects)

@@ -82,6 +82,7 @@ from sealcluster.rules.restore_checks import (
     lost_quorum,
     newer_kubelet,
     obstacle,
+    restore_from_outside,
     second_cluster,
     source_given_up,
 )
@@ -142,7 +143,7 @@ class EtcdRestore(Phase):
         request = _request(view)
         if not request:
             why = refused_for_good(view, RESTORE_ANNOTATION)
-            problems = (_refused(view, f"refused: {why}", ask_again(view, RESTORE_ANNOTATION)),) if why else ()
+            problems = (_refused(view, f"refused: {why}", _after_refusal(view)),) if why else ()
             return replace(plan, problems=(*plan.problems, *problems))
         found = obstacle(view, request)
         if found is not None:
@@ -192,6 +193,12 @@ def _request(view: ClusterView) -> str:
     request = requested(view, RESTORE_ANNOTATION)
     source = source_of(view, request)
     return "" if source is not None and source.done(RESTORE_JOB, restore_digest(view, request)) else request
+
+
+def _after_refusal(view: ClusterView) -> str:
+    if view.inside:
+        return f"remove the annotation {RESTORE_ANNOTATION}, or {restore_from_outside(view.name, view.annotations[RESTORE_ANNOTATION])}"
+    return ask_again(view, RESTORE_ANNOTATION)
 
 
 def _refused(view: ClusterView, why: str, remedy: str) -> Problem:

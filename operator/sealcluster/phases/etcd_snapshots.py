@@ -45,6 +45,7 @@ from sealcluster.rules.safeguards import REMOVAL, SAFEGUARDS_JOB, lacking, must_
 TIMEOUT = 3600.0
 SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and copy the records", Stops.NOTHING)
 REMOVE_SAFEGUARDS = ActionType("remove-safeguards", "remove the timer for snapshots and the copy of the records", Stops.NOTHING)
+COPY_RECORDS = ActionType("copy-records", "copy the records", Stops.NOTHING)
 QUEUE = "snapshots"
 
 
@@ -78,6 +79,8 @@ class EtcdSnapshots(Phase):
                 actions.append(self._safeguards(REMOVE_SAFEGUARDS, host, why="an operator manages the cluster"))
             elif timer_failed(host) and not view.by_operator:
                 problems.append(self._timer_failed(view, host))
+        if view.inside:
+            actions += [self._safeguards(COPY_RECORDS, host, why="they have changed") for host in lacking(view)]
         return PhasePlan(tuple(actions), tuple(problems))
 
     def closing(self, view: ClusterView) -> tuple[Action, ...]:

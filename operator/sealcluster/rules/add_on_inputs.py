@@ -23,6 +23,7 @@ from sealcluster.render.cache import SizedCache
 from sealcluster.render.manifests import merged
 from sealcluster.rules.environment import add_on_env
 from sealcluster.rules.rootfs_files import add_on_files, files_digest
+from sealcluster.rules.self_management import operator_entry, operator_values
 
 VERSION = "version"
 FILES = "files"
@@ -64,6 +65,8 @@ def wanted_add_on(view: ClusterView, name: str) -> AddOn:
     entry = view.spec.image(name)
     assert entry is not None
     values, env = given_values(view, entry), add_on_env(view, image)
+    if entry == operator_entry(view.spec):
+        values = operator_values(view.name, view.spec, values)
     data = {"Values": {**env, **effective_values(view, entry, image)}, "Cluster": _cluster_data(view)}
     files = add_on_files(view, image, env, data)
     paths = [*image.small_files, *image.templates, *image.opaque, *(file.path for file in files)]

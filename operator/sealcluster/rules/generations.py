@@ -194,8 +194,13 @@ def outdated(view: ClusterView, found: Sequence[str], unknown_keys: Mapping[str,
         "unless another manager is the right one, apply the newest manifest, then take the cluster over with the "
         f"hosts' keys: {command}; without an operator: sealcluster take-over {view.name}"
     )
+    if view.inside:
+        remedy = (
+            f"if the command line has taken the cluster back, let it finish and hand it over: sealcluster retry {view.name}; "
+            f"if its records are lost, apply the newest manifest, then: {command}"
+        )
     reason = Reason.PKI_INVALID if unknown_keys else Reason.RECORDS_OUTDATED
-    message = "; ".join([*texts, "only snapshots are taken"])
+    message = "; ".join([*texts, "nothing is changed" if view.inside else "only snapshots are taken"])
     return Hold(waits.for_person("the cluster to be taken over"), Problem(reason, message, remedy=remedy, cluster=True), identity)
 
 

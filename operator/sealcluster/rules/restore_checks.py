@@ -29,6 +29,7 @@ from sealcluster.rules.etcd_restore import (
 )
 from sealcluster.rules.host_removal import acknowledge, acknowledged, out_of_reach, replaced
 from sealcluster.rules.kubernetes_versions import reason_not_to_return
+from sealcluster.rules.self_management import from_outside
 
 LOST_AFTER = 300.0
 """Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
@@ -46,6 +47,7 @@ class Obstacle(NamedTuple):
 def obstacle(view: ClusterView, request: str) -> Obstacle | None:
     """The first reason against this restore."""
     checks = (
+        _operator_is_outside,
         _every_member_is_known,
         _every_member_answers,
         _lost_hosts_are_lost,
@@ -54,6 +56,17 @@ def obstacle(view: ClusterView, request: str) -> Obstacle | None:
         _version_can_return,
     )
     return next((found for check in checks if (found := check(view, request)) is not None), None)
+
+
+def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
+    if not view.inside:
+        return None
+    return Obstacle("the operator runs in this cluster, and would stop its own API", restore_from_outside(view.name, request))
+
+
+def restore_from_outside(name: str, request: str) -> str:
+    """Return the remedy for a restore of a cluster that manages itself."""
+    return from_outside(name, f"sealcluster restore {name} --snapshot {request.partition('@')[0].strip()}")
 
 
 def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:

@@ -1,4 +1,7 @@
-"""What a command leaves on the control-plane hosts, because nothing runs after it: a timer for snapshots, and a copy of the records."""
+"""What a command leaves on the control-plane hosts, because nothing runs after it: a timer for snapshots, and a copy of the records.
+
+An operator inside the cluster keeps the copy up to date, because its own records cannot be read while the cluster is down.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ REMOVAL = Job(SAFEGUARDS_JOB, digest("no safeguards"), SetSafeguards(), timeout=
 
 def must_remove(view: ClusterView, host: HostView) -> bool:
     """True if the host has safeguards although an operator manages the cluster. That takes the snapshots itself."""
-    if not view.by_operator or view.hold is not None or host.facts is None:
+    if not view.by_operator or view.inside or view.hold is not None or host.facts is None:
         return False
     return SAFEGUARDS_JOB in host.facts.journal and not host.done(SAFEGUARDS_JOB, REMOVAL.digest)
 
@@ -28,18 +31,23 @@ def lacking(view: ClusterView) -> list[HostView]:
     state = view.state
     trusted = view.hold is None and not state.from_backup and view.pki is not None
     running = view.initialized and not view.deleting and not state.restore.running
-    if view.by_operator or not (state.safeguards and trusted and running):
+    wanted = view.inside or (state.safeguards and not view.by_operator)
+    if not (wanted and trusted and running):
         return []
     return [host for host in _guarded(view) if ours(view, host) and not _is_busy(host) and not _is_current(view, host)]
 
 
 def safeguards_job(view: ClusterView, host: HostView) -> Job:
-    """Returns the job that brings the host's safeguards up to date. A paused cluster has no timer."""
+    """Returns the job that brings the host's safeguards up to date."""
     metadata = {"name": view.name, "labels": dict(view.labels)}
     cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": view.state.accepted or view.spec.dump()}
     records = RecordsCopy(cluster, view.state, view.registry_password).dumps()
-    schedule = None if view.spec.paused else _schedule(view, host)
+    schedule = _schedule(view, host) if _has_timer(view) else None
     return Job(SAFEGUARDS_JOB, digest(records, repr(schedule)), SetSafeguards(records, schedule), timeout=60)
+
+
+def _has_timer(view: ClusterView) -> bool:
+    return not view.spec.paused and not view.by_operator
 
 
 def _guarded(view: ClusterView) -> list[HostView]:
@@ -53,7 +61,7 @@ def _is_busy(host: HostView) -> bool:
 
 def _is_current(view: ClusterView, host: HostView) -> bool:
     ticking = host.facts is not None and host.facts.units.get(SNAPSHOT_TIMER) == "active"
-    return host.done(SAFEGUARDS_JOB, safeguards_job(view, host).digest) and ticking != bool(view.spec.paused)
+    return host.done(SAFEGUARDS_JOB, safeguards_job(view, host).digest) and ticking == _has_timer(view)
 
 
 def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:

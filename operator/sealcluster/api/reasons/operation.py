@@ -90,6 +90,12 @@ OPERATION: Mapping[Reason, Entry] = {
         "has changed the state record or the status for 5 minutes.",
         "Nothing, if the other operator is gone. Otherwise stop one of the two.",
     ),
+    Reason.NEEDS_COMMAND_LINE: for_cluster(
+        C.READY,
+        TERMINAL,
+        "The operator runs in this cluster, and would stop itself with what is asked. Or the command line has taken the cluster back.",
+        "Run the command in the message. The next command that leaves the cluster Ready hands it over again.",
+    ),
     Reason.CONTROL_PLANE_UNHEALTHY: for_cluster(
         C.CONTROL_PLANE_HEALTHY,
         DEGRADED,

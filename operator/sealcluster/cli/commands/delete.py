@@ -41,7 +41,7 @@ def delete(
     context = make_context(ctx, common)
     records = context.records(cluster)
     applied = records.require_applied()
-    handover.refuse(records.directory, "deleting")
+    handover.refuse(records.directory, "deleting", f"sealcluster delete {records.name} {'--retain' if reset is False else '--reset'}")
     policy = {None: applied.spec.deletion_policy, True: DeletionPolicy.RESET, False: DeletionPolicy.RETAIN}[reset]
     if policy is DeletionPolicy.RETAIN and applied.deleting:
         raise TerminalError(

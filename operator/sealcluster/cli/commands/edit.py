@@ -37,7 +37,8 @@ def edit(ctx: typer.Context, wait: WaitOptions, common: CommonOptions, cluster: 
     context = make_context(ctx, common)
     records = context.records(cluster)
     applied = records.require_applied()
-    handover.refuse(records.directory, "changing")
+    if not handover.is_inside(records.directory):
+        handover.refuse(records.directory, "changing")
     original = (_HEADER + to_yaml(to_manifest(applied))).encode()
     file = _open_draft(records, applied, original)
     try:

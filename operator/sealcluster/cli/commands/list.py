@@ -70,6 +70,8 @@ def _list_records(context: Context, output: Format) -> None:
         version, phase = state.version if state else "", records.status().phase or ""
         busy = bool(cluster_lock.holder(records.directory))
         note = "handed over" if handover.load(records.directory) else "being changed" if busy else ""
+        if handover.is_inside(records.directory):
+            note = "manages itself"
         documents.append({"name": name, "hosts": hosts, "version": version, "lastSeen": phase, "busy": busy})
         rows.append([name, str(hosts), version, phase, note])
     if output is Format.TEXT and not rows:

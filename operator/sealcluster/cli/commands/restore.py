@@ -16,6 +16,8 @@ from sealcluster.cli.inspect import observe
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
 from sealcluster.cli.reconcile import converge_annotated
+from sealcluster.cli.state import handover
+from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.etcd_restore import EtcdRestore
@@ -65,6 +67,7 @@ def restore(
         return
     records = context.records(cluster)
     applied = records.require_applied()
+    _refuse_inside(records, f"sealcluster restore {records.name} --snapshot {snapshot}")
     report = observe(context, Request(applied), images=False)
     former = report.view.state.restore
     effect, lost = _effect(applied.name, status_of(report, SealClusterStatus()), snapshot), _lost_in_spec(report.view, wait)
@@ -79,6 +82,11 @@ def restore(
         print_message(f"restoring {applied.name}: {effect}")
     unfinished = former.request if former.running else ""
     converge_annotated(context, "restore", records, _annotations(context, snapshot, unfinished), wait, without=lost)
+
+
+def _refuse_inside(records: Records, command: str) -> None:
+    if handover.is_inside(records.directory):
+        handover.refuse(records.directory, "restoring", command)
 
 
 def _lost_in_spec(view: ClusterView, wait: WaitOptions) -> list[str]:
@@ -100,6 +108,7 @@ def _abort(context: Context, management: ManagementOptions, cluster: str | None,
         print_message(f"took the request to restore {where} back; a restore that has replaced data already goes on to its end")
         return
     records = context.records(cluster)
+    _refuse_inside(records, f"sealcluster restore {records.name} --abort")
     view = observe(context, Request(records.require_applied()), images=False).view
     if view.state.restore.running and not can_abort(view):
         raise TerminalError(

@@ -9,10 +9,11 @@ import typer
 from sealcluster.cli.context import make_context
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
+from sealcluster.cli.input.own_operator import pass_settings
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
-from sealcluster.cli.reconcile import apply_request, generation
+from sealcluster.cli.reconcile import apply_request, generation, settings_for
 
 
 def run(
@@ -30,8 +31,11 @@ def run(
     To remove hosts or images, use `edit`.
     """
     context = make_context(ctx, common)
+    records = context.records(options.name)
     found = draft(context, options)
     before, document = found.stored, found.document
+    if options.self_managed:
+        pass_settings(document["spec"], settings_for(records, registries, afresh=found.afresh))
     known = {host["address"] for host in found.settled.get("hosts", ())}
     keys = refer_to_keys(document["spec"], options, login, new=before is None, known=known)
     request = Request(validated(document), login=login, registries=registries, based_on=generation(before), keys=keys)

@@ -15,7 +15,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.inspect import observe
 from sealcluster.cli.management_plane import managed_cluster
-from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, ManagementOptions, OutputOptions
+from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, ManagementOptions, OutputOptions, WaitOptions
 from sealcluster.cli.output.columns import table
 from sealcluster.cli.session import annotated, desired_of, holder_identity, run_to_end
 from sealcluster.cli.state import cluster_lock, handover
@@ -76,9 +76,12 @@ def snapshots(
     records = context.records(cluster)
     applied = records.require_applied()
     take = take or schedule
+    if take and handover.is_inside(records.directory):
+        _take_inside(context, records, output.format)
+        return
     report = _take(context, records, applied, schedule=schedule) if take else observe(context, Request(applied), images=False, backups=True)
     _print(status_of(report, SealClusterStatus()), output.format)
-    if report.view.initialized and not report.view.state.safeguards and not take:
+    if report.view.initialized and not report.view.state.safeguards and not take and not handover.is_inside(records.directory):
         print_message(
             "no snapshots are taken between commands", f"to set a timer on the hosts: sealcluster snapshots {records.name} --schedule"
         )
@@ -106,6 +109,16 @@ def _signing_key(context: Context, management: ManagementOptions, cluster: str |
             f"reading the key that verifies the backups of {where}: it has none yet", reason=Reason.INVALID_SPEC, remedy=remedy
         )
     return key
+
+
+def _take_inside(context: Context, records: Records, output: Format) -> None:
+    """Lets the operator inside the cluster take the snapshots, and prints its list."""
+    from sealcluster.cli.self_managed import changes  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    ready = changes.ask(context, records, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}, WaitOptions())
+    _print(records.status(), output)
+    if not ready:
+        raise typer.Exit(errors.BLOCKED)
 
 
 def _take(context: Context, records: Records, cluster: SealCluster, *, schedule: bool) -> Report:

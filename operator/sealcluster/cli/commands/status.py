@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Annotated
 
 import typer
@@ -76,7 +77,14 @@ def _exit_code(status: SealClusterStatus) -> int:
 
 
 def _observe(context: Context, records: Records, output: Format) -> SealClusterStatus:
-    """Observes the hosts once, prints the status and returns it."""
+    """Prints the status and returns it: that of the operator inside the cluster if it can be read, else what the hosts show."""
+    if (body := context.objects.get(records.name)) is not None:
+        shown = replace(managed_cluster.view_of(body), note="it manages itself")
+        if output is Format.TEXT:
+            show(status_tree.lines(shown))
+        else:
+            emit(body, output)
+        return shown.status
     applied = records.require_applied()
     found = status_of(observe(context, Request(applied)), records.status())
     records.store_status(found)
@@ -106,6 +114,10 @@ def _watch(context: Context, management: ManagementOptions, cluster: str | None,
         try:
             if records is None:
                 managed_cluster.watch(context, management, cluster, draw, OBJECT_INTERVAL)
+            elif handover.is_inside(records.directory):
+                from sealcluster.cli.self_managed import follow  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+                follow.watch(context, records, draw)
             else:
                 poll(context, records, draw_report, HOSTS_INTERVAL)
         except KeyboardInterrupt:

@@ -77,7 +77,7 @@ def _from_state_directory(context: Context, cluster: str | None, masking: Maskin
     for name in cluster_names(root):  # all clusters write to the log
         masking.without_free_text([_record(root / name / file) for file in ("cluster.yaml", "state.json")])
     if cluster is not None or cluster_names(root):
-        records = context.records(cluster)
+        records = context.records(cluster, refresh=False)
         if records.name not in cluster_names(root):
             records.require_applied()
         parts = {name: _record(records.directory / name) for name in RECORDS if (records.directory / name).is_file()}

@@ -46,7 +46,8 @@ def take_over(
         return
     records = context.records(cluster)
     applied = records.require_applied()
-    handover.refuse(records.directory, "taking over")
+    if not handover.is_inside(records.directory):
+        handover.refuse(records.directory, "taking over")
     status = status_of(observe(context, Request(applied), images=False), SealClusterStatus())
     annotations = _confirmed(applied.name, status, yes=yes, deleting=applied.deleting)
     if applied.deleting:

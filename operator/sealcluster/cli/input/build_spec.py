@@ -19,6 +19,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_metallb, set_values
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
+from sealcluster.cli.input.own_operator import add_operator
 from sealcluster.cli.input.parsers import parse_bastion, refuse_strays
 from sealcluster.cli.input.pod_network import Network, with_pod_network
 from sealcluster.cli.input.ssh_names import Target, targets
@@ -43,6 +44,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     refs = with_pod_network(refs, network, known_refs)
     add_ons = add_on_refs(options.add_ons or (), [*known_refs, *refs])
     spec["images"] = _images([*refs, *add_ons], existing)
+    if options.self_managed:
+        add_operator(spec)
     set_values(spec, options.values or ())
     addresses = {host["address"] for host in spec.get("hosts", ())}
     masters, nodes = targets(options, "--masters", addresses), targets(options, "--nodes", addresses)

@@ -116,7 +116,8 @@ def _tell_forgotten(old: Document, new: Document) -> None:
 
 
 def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: bool) -> None:
-    if options.images or (exists and (options.masters or options.nodes or options.network or options.add_ons or options.values)):
+    additions = (options.masters, options.nodes, options.network, options.add_ons, options.values, options.self_managed)
+    if options.images or (exists and any(additions)):
         return
     if exists:
         cause, remedy = "they name no IMAGE and no host", f"to resume, run `sealcluster retry {records.name}`"

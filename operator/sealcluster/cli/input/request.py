@@ -48,6 +48,7 @@ def make_request(context: Context, cluster: str | None, file: Path | None, login
             remedy="pass only one of them",
         )
     manifests = read_manifests(file)
+    context.records(manifests.cluster.name)  # the copy of a self-managed cluster's records may be out of date
     refuse_wrong_types(context, manifests.cluster)
     return Request(manifests.cluster, manifests.referenced, login, registries)
 
@@ -56,7 +57,7 @@ def refuse_wrong_types(context: Context, cluster: SealCluster) -> None:
     """Raises InvalidSealCluster for values that kubeadm cannot read, unless the running cluster has their document already."""
     if not type_errors(cluster.spec):
         return
-    state, _ = context.environment.run(context.records(cluster.name).management.load_state())
+    state, _ = context.environment.run(context.records(cluster.name, refresh=False).management.load_state())
     if problems := type_errors(cluster.spec, state):
         raise InvalidSealCluster(problems)
 

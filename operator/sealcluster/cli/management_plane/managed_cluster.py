@@ -43,6 +43,8 @@ def is_selected(context: Context, management: ManagementOptions, cluster: str | 
     """
     if management.given:
         return True
+    if cluster in cluster_names(context.common.root) and handover.is_inside(context.common.root / str(cluster)):
+        return False  # the local records lead to its operator
     local = [name for name in cluster_names(context.common.root) if handover.load(context.common.root / name) is None]
     return context.program.startswith("kubectl") and (cluster not in local if cluster else not local)
 
@@ -50,7 +52,7 @@ def is_selected(context: Context, management: ManagementOptions, cluster: str | 
 def status(context: Context, management: ManagementOptions, cluster: str | None, output: Format) -> SealClusterStatus:
     """Prints the status of the object and returns it."""
     body = _read(context, management, cluster)
-    shown = _view(body)
+    shown = view_of(body)
     if output is Format.TEXT:
         show(status_tree.lines(shown))
     else:
@@ -67,7 +69,7 @@ def watch(
         shown: status_tree.StatusView | None = None
         while True:
             try:
-                shown = _view(await find_object(client, namespace, shown.name if shown else cluster))
+                shown = view_of(await find_object(client, namespace, shown.name if shown else cluster))
                 draw(shown)
             except TransientError as error:
                 if shown is None:
@@ -83,7 +85,8 @@ def watch(
     _ask(context, management, follow)
 
 
-def _view(body: Body) -> status_tree.StatusView:
+def view_of(body: Body) -> status_tree.StatusView:
+    """Returns what is shown of a SealCluster."""
     hosts = [Host.model_validate(host) for host in body["spec"]["hosts"]]
     found = SealClusterStatus.model_validate(body.get("status") or {})
     return status_tree.StatusView(body["metadata"]["name"], found, hosts, rewrite=str)  # no flag reaches an operator
@@ -202,7 +205,7 @@ def read_annotations(context: Context, management: ManagementOptions, cluster: s
 def unfinished_request(context: Context, management: ManagementOptions, cluster: str | None, annotation: str, phase: str) -> str:
     """Returns the value of an annotation with which the operator has begun something that is not finished; else an empty text."""
     body = _read(context, management, cluster)
-    status = _view(body).status
+    status = view_of(body).status
     if status.requests is not None:  # Git may have put an older value back
         return next((r.value for r in status.requests if r.annotation == annotation and r.state == RequestState.RUNNING), "")
     plan = status.plan  # an operator of an earlier release
@@ -212,7 +215,7 @@ def unfinished_request(context: Context, management: ManagementOptions, cluster:
 
 def read_status(context: Context, management: ManagementOptions, cluster: str | None) -> tuple[str, SealClusterStatus]:
     """Returns name and status of the object."""
-    shown = _view(_read(context, management, cluster))
+    shown = view_of(_read(context, management, cluster))
     return shown.name, shown.status
 
 
@@ -223,7 +226,7 @@ def read_object(context: Context, management: ManagementOptions, cluster: str | 
 
 def _check_lost_hosts(body: Body, lost: Mapping[str, str]) -> None:
     """Refuses an acknowledgement without effect, by the status of the object."""
-    known = {host.name: host for host in _view(body).status.hosts}
+    known = {host.name: host for host in view_of(body).status.hosts}
     wanted = set() if body["metadata"].get("deletionTimestamp") else {host["name"] for host in body["spec"]["hosts"]}
     for name, machine in lost.items():
         host = known.get(name)

@@ -21,7 +21,8 @@ from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.generation import new_manager
 from sealcluster.core.state import StateRecord
-from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece, Texts
 from sealcluster.kube.secret_data import AGENT, IDENTITY
 from sealcluster.ssh.user_config import host_config, user_file
 
@@ -32,7 +33,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     The caller holds the lock of the cluster.
     """
     namespace = management.namespace or managed_cluster.selected_namespace(management)
-    state, version = context.environment.run(records.management.load_state())
+    state, _ = context.environment.run(records.management.load_state())
     if state is None:
         raise TerminalError(
             f"handing over {records.name}: no host was changed yet, so there is nothing to hand over",
@@ -55,41 +56,13 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     async def work() -> tuple[Destination, tuple[Piece, ...]]:
         async with context.environment.management_client(management.kubeconfig, management.context) as client:
             destination = Destination(client.server, namespace, cluster.name)
-            before = handover.load(records.directory)
-            if before is not None and (before.server, before.namespace) != (destination.server, destination.namespace):
-                raise TerminalError(
-                    f"handing over {cluster.name} to {destination}: it was handed over to {before}",
-                    reason=Reason.INVALID_SPEC,
-                    remedy="manage it there",
-                )
-            transfer = Handover(client, namespace, cluster.name)
-            superseded = _superseded(state, destination)
-            parcel = await _parcel(records, cluster, superseded)
-            pieces = await transfer.look(parcel)  # raises TerminalError before anything is written
-            if superseded != state and pieces[-1].todo == KEEP:
-                raise TerminalError(
-                    f"handing over {cluster.name}: {destination} exists, and the records there are not these",
-                    reason=Reason.INVALID_SPEC,
-                    remedy="manage the cluster there or, if the records here are the right ones, set spec.deletionPolicy: Retain there, "
-                    "delete that SealCluster, and run this command again",
-                )
-            if dry_run or all(piece.todo == KEEP for piece in pieces):
-                return destination, pieces
-            handover.save(records.directory, destination)
-            if superseded != state:
-                await records.management.save_state(superseded, version)
-            try:
-                pieces = await transfer.write(parcel)
-            except TerminalError:
-                handover.discard(records.directory)  # the SealCluster was not created, so the cluster still belongs to the command line
-                raise
-            return destination, pieces
+            return destination, await transfer(client, records, cluster, destination, dry_run=dry_run)
 
     destination, pieces = context.environment.run(work())
     rows = [[piece.todo, piece.kind, f"{namespace}/{piece.name}", piece.what] for piece in pieces]
     show([f"{cluster.name} to {destination}", *columns(rows, "  ")])
     _print_operator_settings(records, cluster)
-    _warn_of_proxy_command(cluster)
+    warn_of_proxy_command(cluster)
     if dry_run:
         print_message("dry run: nothing was written")
         return
@@ -98,9 +71,44 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     print_message(f"to wait for it: kubectl -n {namespace} wait --for=condition=Ready sealcluster/{cluster.name} --timeout=10m")
 
 
-def _superseded(state: StateRecord, destination: Destination) -> StateRecord:
-    """Returns the record with a new fencing number. A command that still uses the old one loses control of the cluster."""
-    holder = f"pivot to {destination.namespace}/{destination.name}"
+async def transfer(
+    client: KubeClient, records: Records, cluster: SealCluster, destination: Destination, *, dry_run: bool
+) -> tuple[Piece, ...]:
+    """Writes what the destination lacks, and returns all objects. The caller records that the handover is complete."""
+    before = handover.load(records.directory)
+    if before is not None and (before.server, before.namespace) != (destination.server, destination.namespace):
+        raise TerminalError(
+            f"handing over {cluster.name} to {destination}: it was handed over to {before}",
+            reason=Reason.INVALID_SPEC,
+            remedy=f"first run `sealcluster take-back {cluster.name}`" if before.inside else "manage it there",
+        )
+    state, version = await records.management.load_state()
+    assert state is not None  # the callers have checked it
+    objects = Handover(client, destination.namespace, cluster.name)
+    handed = superseded(state, f"pivot to {destination.namespace}/{destination.name}")
+    parcel = await _parcel(records, cluster, handed)
+    pieces = await objects.look(parcel)  # raises TerminalError before anything is written
+    if handed != state and pieces[-1].todo == KEEP:
+        raise TerminalError(
+            f"handing over {cluster.name}: {destination} exists, and the records there are not these",
+            reason=Reason.INVALID_SPEC,
+            remedy="manage the cluster there or, if the records here are the right ones, set spec.deletionPolicy: Retain there, "
+            "delete that SealCluster, and run this command again",
+        )
+    if dry_run or all(piece.todo == KEEP for piece in pieces):
+        return pieces
+    handover.save(records.directory, destination)
+    if handed != state:
+        await records.management.save_state(handed, version)
+    try:
+        return await objects.write(parcel)
+    except TerminalError:
+        handover.discard(records.directory)  # the SealCluster was not created, so the cluster still belongs to the command line
+        raise
+
+
+def superseded(state: StateRecord, holder: str) -> StateRecord:
+    """Returns the record with a new fencing number. Whoever still uses the old one loses control of the cluster."""
     if state.holder == holder:
         return state
     # A copy of the state directory is another manager from now on. Records that no host has confirmed must not count on.
@@ -109,35 +117,46 @@ def _superseded(state: StateRecord, destination: Destination) -> StateRecord:
 
 
 async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) -> Parcel:
-    """Returns everything to write. The credentials Secret gets the cluster's name, because a namespace may hold several clusters."""
-    new_names = {CREDENTIALS: f"{cluster.name}-ssh"}
-    document = _with_new_names(to_manifest(cluster), new_names)
-    document["metadata"] = {
-        key: cluster.metadata.dump()[key] for key in ("name", "labels", "annotations") if cluster.metadata.dump().get(key)
-    }
+    """Returns everything to write."""
     inventory = {
-        name: replace(entry, credentials_secret=new_names.get(entry.credentials_secret, entry.credentials_secret))
+        name: replace(entry, credentials_secret=_new_names(cluster).get(entry.credentials_secret, entry.credentials_secret))
         for name, entry in state.inventory.items()
     }
-    texts = {}
+    return Parcel(
+        state=replace(state, inventory=inventory),
+        pki=await records.management.load_pki(),
+        kubeconfig=await records.management.load_kubeconfig(),
+        texts={place: data for place, (data, _) in texts_for_operator(records, cluster, {}).items()},
+        document=for_operator(cluster),
+    )
+
+
+def _new_names(cluster: SealCluster) -> dict[str, str]:
+    """The credentials Secret gets the cluster's name, because a namespace may hold several clusters."""
+    return {CREDENTIALS: f"{cluster.name}-ssh"}
+
+
+def for_operator(cluster: SealCluster) -> dict[str, Any]:
+    """Returns the SealCluster as an operator gets it."""
+    document: dict[str, Any] = _with_new_names(to_manifest(cluster), _new_names(cluster))
+    metadata = cluster.metadata.dump()
+    return {**document, "metadata": {key: metadata[key] for key in ("name", "labels", "annotations") if metadata.get(key)}}
+
+
+def texts_for_operator(records: Records, cluster: SealCluster, given: Texts) -> dict[tuple[str, str], tuple[Mapping[str, str], bool]]:
+    """Returns the Secrets and ConfigMaps of the spec as an operator gets them, and for each whether it is one of the `given` ones."""
+    texts: dict[tuple[str, str], tuple[Mapping[str, str], bool]] = {}
     for kind, name in cluster.spec.referenced_objects():
-        data = records.data(kind, name)
+        data = given.get((kind, name), records.data(kind, name))
         if data is None:
             raise TerminalError(
                 f"handing over {cluster.name}: the spec refers to {kind} {name}, which is not in the local records",
                 reason=Reason.SECRET_MISSING,
                 remedy="apply a manifest that contains it; for SSH credentials, run `sealcluster retry` with --key FILE",
             )
-        texts[kind, new_names.get(name, name) if kind == "Secret" else name] = (
-            _without_agent(cluster, name, data) if kind == "Secret" else data
-        )
-    return Parcel(
-        state=replace(state, inventory=inventory),
-        pki=await records.management.load_pki(),
-        kubeconfig=await records.management.load_kubeconfig(),
-        texts=texts,
-        document=document,
-    )
+        place = kind, _new_names(cluster).get(name, name) if kind == "Secret" else name
+        texts[place] = _without_agent(cluster, name, data) if kind == "Secret" else data, (kind, name) in given
+    return texts
 
 
 def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> dict[str, str]:
@@ -156,7 +175,7 @@ def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> 
     return {key: value for key, value in data.items() if key not in (AGENT, IDENTITY)}
 
 
-def _warn_of_proxy_command(cluster: SealCluster) -> None:
+def warn_of_proxy_command(cluster: SealCluster) -> None:
     """Prints a warning if a connection begins with a ProxyCommand."""
     starts = set()
     for host in cluster.spec.hosts:

@@ -9,6 +9,7 @@ from pathlib import Path
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TerminalError
+from sealcluster.rules.self_management import from_outside
 
 FILE = "handed-over.json"
 
@@ -22,18 +23,23 @@ class Destination:
     name: str
     complete: bool = False
     """False: the pivot was interrupted. The same command finishes it."""
+    inside: bool = False
+    """True if the operator runs in the cluster itself. Commands then speak to it, and `server` is empty."""
 
     def __str__(self) -> str:
+        if self.inside:
+            return "the operator inside it"
         return f"SealCluster {self.namespace}/{self.name} at {self.server}"
 
 
 def save(directory: Path, destination: Destination) -> None:
     """Writes the record."""
-    private_files.write(directory / FILE, json.dumps(asdict(destination)).encode())
+    fields = {key: value for key, value in asdict(destination).items() if key != "inside" or value}  # earlier releases know no such field
+    private_files.write(directory / FILE, json.dumps(fields).encode())
 
 
 def discard(directory: Path) -> None:
-    """Deletes the record, because the management cluster refused the SealCluster."""
+    """Deletes the record, because the cluster belongs to the command line again."""
     (directory / FILE).unlink(missing_ok=True)
 
 
@@ -43,11 +49,26 @@ def load(directory: Path) -> Destination | None:
     return None if data is None else Destination(**json.loads(data))
 
 
-def refuse(directory: Path, doing: str) -> None:
-    """Raises TerminalError if the cluster was handed over, even in part. Two controllers would take it from each other again and again."""
+def is_inside(directory: Path) -> bool:
+    """Returns True if the operator inside the cluster has got it completely."""
+    destination = load(directory)
+    return destination is not None and destination.inside and destination.complete
+
+
+def refuse(directory: Path, doing: str, command: str = "the same command") -> None:
+    """Raises TerminalError if the cluster was handed over, even in part. Two controllers would take it from each other again and again.
+
+    `command` does the work once a self-managed cluster was taken back.
+    """
     destination = load(directory)
     if destination is None:
         return
+    if destination.inside:
+        raise TerminalError(
+            f"{doing} {destination.name}: it manages itself, and its operator cannot do that",
+            reason=Reason.INVALID_SPEC,
+            remedy=from_outside(destination.name, command),
+        )
     if destination.complete:
         raise TerminalError(
             f"{doing} {destination.name}: it was handed over to {destination}",

@@ -1,0 +1,38 @@
+"""`sealcluster take-back`."""
+
+from __future__ import annotations
+
+import typer
+
+from sealcluster.api.conditions import Reason
+from sealcluster.cli.context import make_context
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.options import ClusterArgument, CommonOptions
+from sealcluster.cli.state import cluster_lock, handover
+from sealcluster.core.errors import TerminalError
+
+
+def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgument = None) -> None:
+    """Take a self-managed cluster back from the operator inside it, also while the cluster is down. Changes nothing on hosts.
+
+    Then restore, repair, move or delete it. The next command that leaves it Ready hands it over again.
+    """
+    from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    context = make_context(ctx, common)
+    records = context.records(cluster, refresh=False)
+    name = records.require_applied().name
+    with cluster_lock.hold(records.directory, "take-back"):
+        destination = handover.load(records.directory)
+        if destination is None:
+            print_message(f"the command line already manages {name}")
+            return
+        if not destination.inside:
+            raise TerminalError(
+                f"taking {name} back: it does not manage itself, but was handed over to {destination}",
+                reason=Reason.INVALID_SPEC,
+                remedy="manage it there",
+            )
+        transfer.take_back(context, records)
+    print_message(f"the command line manages {name} again; the next command that leaves it Ready hands it over to its operator")
+    print_message(f"to see what it needs: sealcluster status {name}; to repair it and hand it over: sealcluster retry {name}")

@@ -1,0 +1,229 @@
+"""Reaches the operator inside a cluster, and keeps the state directory a copy of that operator's records."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from sealcluster.api import (
+    RESTORE_ANNOTATION,
+    RETRY_ANNOTATION,
+    TAKEN_BACK_ANNOTATION,
+    Host,
+    InvalidSealCluster,
+    SealCluster,
+    SealClusterStatus,
+    parse,
+)
+from sealcluster.api.conditions import Reason
+from sealcluster.cli.context import Context
+from sealcluster.cli.environment import Connections
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.credentials import secret_name
+from sealcluster.cli.session import desired_of
+from sealcluster.cli.state import cluster_lock, handover
+from sealcluster.cli.state.readonly import ReadOnlyManagement
+from sealcluster.cli.state.records import Records
+from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.key_files import KEY_FILES
+from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
+from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay
+from sealcluster.core.records_copy import RecordsCopy
+from sealcluster.core.state import StateRecord
+from sealcluster.engine.connections import FirstHostKeys, target
+from sealcluster.kube import secret_data
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.pivot import resource_of
+from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.rules import lost_records
+
+log = logging.getLogger("sealcluster.cli")
+
+Body = dict[str, Any]
+
+_NOT_COPIED = (RESTORE_ANNOTATION, RETRY_ANNOTATION, TAKEN_BACK_ANNOTATION, "kubectl.kubernetes.io/last-applied-configuration")
+"""Annotations that are only for the operator. A restore that it has refused must not begin with the next command."""
+_OF_THIS_COMPUTER = (secret_data.AGENT, secret_data.IDENTITY)
+"""Keys of a Secret that name the user's agent and key files. The cluster has no say in them."""
+
+
+class OwnCluster:
+    """One cluster, with the newest records that are known of it. They reach the state directory only with `store`."""
+
+    def __init__(self, connections: Connections, records: Records, state: StateRecord, pki: PKI) -> None:
+        self._connections = connections
+        self.records, self.name = records, records.name
+        self.cluster, self.state, self.pki = records.require_applied(), state, pki
+        self._texts: dict[tuple[str, str], Mapping[str, str]] = {}
+        self._kubeconfig: str | None = None
+        self._status: SealClusterStatus | None = None
+        self._login = records.secret(secret_name(self.cluster))
+
+    async def connect(self) -> KubeClient:
+        """Returns a client for the cluster's API. Raises TransientError if no API server answers.
+
+        The operator may have replaced hosts or keys since the last contact. The hosts' copy of the records then tells.
+        """
+        client = await self._ready_api()
+        if client is None:
+            await self.read_hosts()
+            client = await self._ready_api()
+        if client is None:
+            raise TransientError(
+                f"reaching the operator inside {self.name}: no API server answers",
+                reason=Reason.ENDPOINT_UNREACHABLE,
+                remedy=f"if the cluster does not come back, repair it with the command line: sealcluster take-back {self.name}",
+            )
+        return client
+
+    async def find(self, client: KubeClient) -> Body:
+        """Returns the SealCluster as the API server has it. Raises TerminalError if it is gone."""
+        body = await client.find(SEALCLUSTERS, self.name, OPERATOR_NAMESPACE)
+        if body is None:
+            raise TerminalError(
+                f"reading SealCluster {OPERATOR_NAMESPACE}/{self.name}: it does not exist, so nobody manages the cluster",
+                reason=Reason.NEEDS_COMMAND_LINE,
+                remedy=f"run `sealcluster take-back {self.name}`, then `sealcluster retry {self.name}`",
+            )
+        return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", **body}
+
+    async def read(self, client: KubeClient) -> Body:
+        """Reads all records of the operator, and returns the SealCluster."""
+        body, there = await self.find(client), KubeManagement(client, OPERATOR_NAMESPACE, self.name)
+        state, pki = (await there.load_state())[0], await there.load_pki()
+        if state is None or pki is None or state.cluster_id != self.state.cluster_id:
+            raise TerminalError(
+                f"reading the records of {self.name} in {OPERATOR_NAMESPACE}: they are missing, or those of another cluster",
+                reason=Reason.NEEDS_COMMAND_LINE,
+                remedy=f"run `sealcluster take-back {self.name}`, then `sealcluster retry {self.name}`",
+            )
+        self.cluster, self.state, self.pki = _local_form(body, state), state, pki
+        self._kubeconfig = await there.load_kubeconfig()
+        self._status = SealClusterStatus.model_validate(body.get("status") or {})
+        for kind, name in self.cluster.spec.referenced_objects():
+            if (found := await client.find(resource_of(kind), name, OPERATOR_NAMESPACE)) is not None:
+                data = secret_data.decode({"kind": kind, **found})
+                self._texts[kind, name] = {key: text.decode(errors="replace") for key, text in data.items() if key not in _OF_THIS_COMPUTER}
+        return body
+
+    async def store(self) -> None:
+        """Writes the records to the state directory. The caller holds its lock."""
+        records, local = self.records, self.records.management
+        for (kind, name), data in self._referenced().items():
+            await local.put(kind, name, data)
+        before = await local.load_pki()
+        assert before is not None  # see `own_cluster`
+        if replace(self.pki, encryption=before.encryption) != before:
+            await local.replace_pki(self.pki)
+        if self.pki.encryption != before.encryption:
+            await local.replace_encryption(before.encryption, self.pki.encryption)
+        if self._kubeconfig is not None:
+            await local.save_kubeconfig(self._kubeconfig)
+        await local.save_state(self.state, (await local.load_state())[1])
+        records.store_applied(self.cluster)
+        if self._status is not None:
+            records.store_status(self._status)
+
+    async def store_copy(self) -> None:
+        """Writes the records to the state directory, unless the cluster was taken back meanwhile."""
+        with cluster_lock.hold(self.records.directory, "status"):
+            if handover.is_inside(self.records.directory):
+                await self.store()
+
+    def _referenced(self) -> dict[tuple[str, str], Mapping[str, str]]:
+        """Returns the Secrets and ConfigMaps that were read. The handover has renamed the Secret with the login."""
+        name = secret_name(self.cluster)
+        known = self.records.secret(name) or self._login
+        notes = {key: known[key] for key in _OF_THIS_COMPUTER if key in known}
+        login = {**self._texts.get(("Secret", name), known), **notes}
+        return {**self._texts, ("Secret", name): login} if login else dict(self._texts)
+
+    async def _ready_api(self) -> KubeClient | None:
+        spec, endpoints = self.cluster.spec, []
+        for host in spec.control_plane():
+            known = HostView(str(host.name), host, self.state.inventory.get(host.name))
+            if known.api_address:
+                way = SshWay(partial(self._target, host), known.node_ip)
+                endpoints.append(ApiServer(known.name, known.api_address, int(spec.endpoint.port), way))
+        domain = "kubernetes" if self.state.adopted else str(spec.endpoint.domain)
+        return await self._connections.api(self.name, endpoints, domain, self.pki)
+
+    async def _target(self, host: Host) -> HostTarget:
+        secrets = ReadOnlyManagement(self.records.management, self._referenced())
+        return await target(desired_of(self.cluster), secrets, host, self.state.inventory.get(host.name), FirstHostKeys(lambda: self.state))
+
+    async def read_hosts(self) -> None:
+        """Takes the newest copy of the records that a control-plane host has, unless ours are newer."""
+        hosts = (host for host in self.cluster.spec.control_plane() if host.name in self.state.inventory)
+        copies = [found for found in await asyncio.gather(*map(self._copy_on, hosts)) if found is not None]
+        if not copies:
+            return
+        cluster, state, pki = max(copies, key=lambda found: found[1].current_generation.number)
+        if state.current_generation.number >= self.state.current_generation.number:
+            metadata = self.cluster.metadata.model_copy(update={"labels": cluster.metadata.labels})
+            self.cluster, self.pki = cluster.model_copy(update={"metadata": metadata}), pki
+            self.state = replace(state, fence=self.state.fence, holder=self.state.holder)
+
+    async def _copy_on(self, host: Host) -> tuple[SealCluster, StateRecord, PKI] | None:
+        """Returns the records on a host; None if it has none, or does not answer. Another host or the local copy then serves."""
+        ports = self._connections.ports(self.records.management)
+        try:
+            files = await ports.hosts.host(await self._target(host)).read_files([*KEY_FILES, RECORDS_COPY], self.state.cluster_id)
+            if not files.get(RECORDS_COPY):
+                return None
+            copy = RecordsCopy.loads(files[RECORDS_COPY])
+            pki = lost_records.keys_in(files, copy.registry_password, ports.certs.succeeds)
+            ports.certs.verify(pki)
+            return (parse(copy.cluster), copy.state, pki) if copy.state.cluster_id == self.state.cluster_id else None
+        except (SealError, ValueError) as error:
+            log.info("reading the copy of the records on %s: %s", host.name, error)
+            return None
+
+
+def _local_form(body: Body, state: StateRecord) -> SealCluster:
+    """Returns the SealCluster without what only its API server and its operator need. An unreadable spec gives way to the one in force."""
+    metadata = {key: body["metadata"][key] for key in ("name", "labels", "generation") if key in body["metadata"]}
+    metadata["annotations"] = {key: text for key, text in (body["metadata"].get("annotations") or {}).items() if key not in _NOT_COPIED}
+    try:
+        return parse({**body, "metadata": metadata, "status": {}})
+    except InvalidSealCluster:
+        return parse({**body, "metadata": metadata, "spec": state.accepted, "status": {}})
+
+
+@asynccontextmanager
+async def own_cluster(context: Context, records: Records) -> AsyncIterator[OwnCluster]:
+    """Yields the cluster as the state directory knows it."""
+    state, pki = (await records.management.load_state())[0], await records.management.load_pki()
+    if state is None or pki is None:
+        raise TerminalError(
+            f"reaching the operator inside {records.name}: {records.directory} lacks the state record or the keys",
+            reason=Reason.STATE_UNREADABLE,
+            remedy="move the directory away, and run `sealcluster recover --from-host ADDRESS`",
+        )
+    async with context.environment.connect(context.common.root, records.settings()) as connections:
+        yield OwnCluster(connections, records, state, pki)
+
+
+def refresh(context: Context, records: Records) -> Body | None:
+    """Brings the state directory up to the operator's records, and returns its SealCluster. Warns and returns None if that fails."""
+
+    async def work() -> Body | None:
+        async with own_cluster(context, records) as own:
+            body = None
+            try:
+                body = await own.read(await own.connect())
+            except SealError as error:
+                print_message(f"warning: {error.message}; using the last copy of its records", error.remedy)
+            if not cluster_lock.holder(records.directory):  # otherwise another command is writing them
+                await own.store_copy()
+            return body
+
+    with context.spinner(f"reading the records inside {records.name}"):
+        return context.environment.run(work())

@@ -1,0 +1,101 @@
+"""Passes the request of a command on to the operator inside the cluster."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, SealCluster, parse
+from sealcluster.cli.context import Context
+from sealcluster.cli.input.request import Request
+from sealcluster.cli.management_plane.pivot import for_operator, texts_for_operator
+from sealcluster.cli.options import Format, WaitOptions
+from sealcluster.cli.self_managed.access import Body, own_cluster
+from sealcluster.cli.self_managed.follow import follow
+from sealcluster.cli.session import acknowledge
+from sealcluster.cli.state.records import Records
+from sealcluster.core.errors import TransientError
+from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.kube.errors import Conflict
+from sealcluster.kube.pivot import put_text, resource_of
+from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.rules.self_management import refused_inside
+from sealcluster.status.conditions import moment, timestamp
+
+
+def change(
+    context: Context, records: Records, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None] = lambda: None
+) -> bool:
+    """Gives the operator the requested SealCluster and its Secrets, and follows it. Returns True if the cluster is Ready."""
+    before, wanted = records.require_applied(), request.cluster
+    annotations: dict[str, str | None] = dict(wanted.metadata.annotations)
+    labels: dict[str, str | None] = dict(wanted.metadata.labels)
+    if request.based_on is not None:  # it was made from the present object, so what it lacks was removed
+        annotations = dict.fromkeys(before.metadata.annotations) | annotations
+        labels = dict.fromkeys(before.metadata.labels) | labels
+    asked = _retry(context)
+
+    async def work() -> None:
+        async with own_cluster(context, records) as own:
+            client = await own.connect()
+            body = await own.read(client)
+            if own.cluster.spec != parse(for_operator(before)).spec:
+                raise _changed_meanwhile(own.name)
+            in_force = parse({**for_operator(before), "spec": own.state.accepted}).spec
+            if problems := list(refused_inside(own.name, in_force, wanted.spec, own.state)):
+                raise InvalidSealCluster(problems)
+            patch = _patch(body, wanted, _with_lost(annotations | asked, body, wait), labels)
+            for (kind, name), (data, given) in texts_for_operator(records, wanted, request.referenced).items():
+                if given or await client.find(resource_of(kind), name, OPERATOR_NAMESPACE) is None:
+                    await put_text(client, OPERATOR_NAMESPACE, kind, name, data)
+            try:
+                await client.patch(SEALCLUSTERS, own.name, patch, OPERATOR_NAMESPACE)
+            except Conflict:
+                raise _changed_meanwhile(own.name) from None
+            stored()
+            await own.read(client)
+            await own.store_copy()
+
+    context.environment.run(work())
+    return follow(context, records, asked, wait.timeout_seconds, output)
+
+
+def ask(context: Context, records: Records, annotations: Mapping[str, str], wait: WaitOptions) -> bool:
+    """Sets annotations that ask for something once, and follows the operator. Returns True if the cluster is Ready."""
+    asked = {**annotations, **_retry(context)}
+
+    async def work() -> None:
+        async with own_cluster(context, records) as own:
+            client = await own.connect()
+            wanted = _with_lost(asked, await own.find(client), wait)
+            await client.patch(SEALCLUSTERS, own.name, {"metadata": {"annotations": wanted}}, OPERATOR_NAMESPACE)
+
+    context.environment.run(work())
+    return follow(context, records, asked, wait.timeout_seconds, Format.TEXT)
+
+
+def _retry(context: Context) -> dict[str, str]:
+    """Returns the annotation with which failed steps are retried at once, as in every command. No two commands share its value."""
+    return {RETRY_ANNOTATION: f"{timestamp(moment(context.environment.now()))}@{secrets.token_hex(2)}"}
+
+
+def _with_lost(annotations: Mapping[str, str | None], body: Body, wait: WaitOptions) -> dict[str, str | None]:
+    lost = acknowledge(body["metadata"].get("annotations") or {}, wait.lost_hosts) if wait.lost_hosts else {}
+    return {**annotations, **lost}
+
+
+def _patch(
+    body: Body, wanted: SealCluster, annotations: Mapping[str, str | None], labels: Mapping[str, str | None]
+) -> list[dict[str, Any]]:
+    """Returns the JSON patch that replaces the spec, unless somebody else has changed it. None removes an annotation or a label."""
+    metadata = body["metadata"]
+    patch = [{"op": "test", "path": "/metadata/generation", "value": metadata["generation"]}]
+    for field, changes in (("annotations", annotations), ("labels", labels)):
+        values = {key: text for key, text in {**(metadata.get(field) or {}), **changes}.items() if text is not None}
+        patch.append({"op": "add", "path": f"/metadata/{field}", "value": values})
+    return [*patch, {"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]}]
+
+
+def _changed_meanwhile(name: str) -> TransientError:
+    return TransientError(f"changing {name}: somebody else has just changed it", remedy="run the same command again")

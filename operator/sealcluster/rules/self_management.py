@@ -1,0 +1,76 @@
+"""A cluster whose operator runs inside it: how the spec asks for that, and what this operator cannot do. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from sealcluster.api import ClusterImage, Host, SealClusterSpec
+from sealcluster.api.conditions import Reason
+from sealcluster.api.field_errors import FieldError
+from sealcluster.core.state import StateRecord
+from sealcluster.render.manifests import merged
+
+OPERATOR = "sealcluster"
+"""Name of the operator's entry in `spec.images`, and of its built-in image."""
+MOST_REPLICAS = 2
+
+
+def operator_entry(spec: SealClusterSpec) -> ClusterImage | None:
+    """Return the entry of the operator that is to manage this cluster from inside; None if the spec asks for none."""
+    entry = spec.image(OPERATOR)
+    if entry is None or entry.is_removed:
+        return None
+    return entry if value_at(entry.values or {}, "selfManaged", "enabled") is True else None
+
+
+def value_at(values: Mapping[str, Any], section: str, key: str) -> Any:
+    """Return a value of the chart; None if it is not set."""
+    found = values.get(section)
+    return found.get(key) if isinstance(found, Mapping) else None
+
+
+def operator_values(name: str, spec: SealClusterSpec, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the given values of the operator's entry, with those that follow from the cluster."""
+    defaults = {"operator": {"replicas": min(MOST_REPLICAS, len(spec.control_plane()))}}
+    facts = {"selfManaged": {"cluster": name, "apiServerPort": int(spec.endpoint.port)}}
+    return dict(merged(merged(defaults, given), facts))
+
+
+def from_outside(name: str, command: str) -> str:
+    """Return the remedy for what only the command line can do. `command` does it, once the cluster was taken back."""
+    return f"do it with the command line: sealcluster take-back {name}, then {command}"
+
+
+def replaces_operator(before: SealClusterSpec, spec: SealClusterSpec) -> bool:
+    """Return True if the spec names another built-in image of the operator. Only the package of that version can assemble it."""
+    old, new = operator_entry(before), operator_entry(spec)
+    return old is not None and new is not None and new.ref != old.ref and new.ref.startswith(f"{OPERATOR}:")
+
+
+def refused_inside(name: str, before: SealClusterSpec, spec: SealClusterSpec, state: StateRecord) -> Iterator[FieldError]:
+    """Yield the changes that would stop the operator before it has finished them."""
+    edit, entry = from_outside(name, f"sealcluster edit {name}"), operator_entry(spec)
+    if entry is None and operator_entry(before) is not None:
+        yield _refusal("spec.images", f"the operator cannot end its own management of this cluster; {edit}")
+    if entry is not None and value_at(entry.values or {}, "operator", "replicas") == 0:
+        yield _refusal("spec.images", "with operator.replicas: 0, no operator would be left to undo it; set spec.paused instead")
+    if replaces_operator(before, spec):
+        command = f"sealcluster run --name {name} --self-managed"
+        yield _refusal("spec.images", f"the operator cannot assemble another version of itself; with that version, run: {command}")
+    former = {host.name: host for host in before.control_plane()}
+    staying = [host for host in spec.control_plane() if host.name in former]
+    if staying and all(_moves(former[host.name], host, state) for host in staying):
+        yield _refusal("spec.hosts", f"the operator runs on the control-plane hosts, and cannot move all of them; {edit}")
+
+
+def _moves(old: Host, new: Host, state: StateRecord) -> bool:
+    """Return True if the edit gives a host of the cluster another node address. A name or a forwarded address is only for SSH."""
+    entry = state.inventory.get(str(new.name))
+    is_node_address = new.address.rpartition(".")[2].isdigit() and not new.forwarded
+    wanted = new.node_ip or (new.address if is_node_address else "")
+    return entry is not None and wanted not in ("", entry.node_ip, old.node_ip or old.address)
+
+
+def _refusal(field: str, message: str) -> FieldError:
+    return FieldError(field, message, Reason.NEEDS_COMMAND_LINE)
