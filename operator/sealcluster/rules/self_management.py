@@ -6,13 +6,12 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from sealcluster.api import ClusterImage, Host, SealClusterSpec
+from sealcluster.api.built_in import OPERATOR
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.core.state import StateRecord
 from sealcluster.render.manifests import merged
 
-OPERATOR = "sealcluster"
-"""Name of the operator's entry in `spec.images`, and of its built-in image."""
 MOST_REPLICAS = 2
 
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import ipaddress
 import os
-from importlib import metadata
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.images.mirror import VARIABLE, Mirror, split
 from sealcluster.render.manifests import merged
-from sealcluster.rules.self_management import OPERATOR, operator_entry, value_at
+from sealcluster.rules.self_management import operator_entry, value_at
 
 Document = dict[str, Any]
 
@@ -35,7 +35,7 @@ def add_operator(spec: Document) -> None:
 
 
 def _own_image() -> str:
-    return f"{OPERATOR}:v{metadata.version('sealcluster')}"
+    return f"{OPERATOR}:v{own_version()}"
 
 
 def refuse_other_version(spec: SealClusterSpec) -> None:
