@@ -31,6 +31,7 @@ nav:
 - Install:
   - Releases: releases.md
   - The operator: operator.md
+  - A cluster that manages itself: self-managed.md
   - Air gap: airgap.md
   - GitOps: gitops.md
   - Upgrading SealCluster: upgrading.md

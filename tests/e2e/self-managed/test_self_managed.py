@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from labkit import own_wheel
-from labkit.add_ons import STANDARD, states
+from labkit.add_ons import states
 from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
 from labkit.self_managed import OWN, SelfManaged
@@ -22,7 +22,9 @@ pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(7200)]
 SECOND = ("second", "default")
 SETTINGS = "settings"
 """The step in a host's journal that changes its settings."""
-SOURCES = [f"kubernetes:{KUBERNETES}", f"kubernetes:{PREVIOUS}", FLANNEL, *STANDARD, "sealcluster"]
+ADD_ONS = ["local-path", "metrics-server"]
+"""Those of `standard` that work in containers. kube-network-policies needs a kernel of its own."""
+SOURCES = [f"kubernetes:{KUBERNETES}", f"kubernetes:{PREVIOUS}", FLANNEL, *ADD_ONS, "sealcluster"]
 
 
 @pytest.fixture
@@ -37,11 +39,11 @@ def own(site, tmp_path):
 def one_command_creates_it(own, mirror):
     masters = ",".join(machine.address for machine in own.hosts.values())
     lab = ["--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror, "--key", str(own.site.key)]
-    done = own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--with", "standard", "--self-managed", *lab)
+    done = own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--with", ",".join(ADD_ONS), "--self-managed", *lab)
     assert "default is ready and manages itself" in done.stderr
     assert len(set(own.pods().values())) == 2
     status = json.loads(own.command("status", "-o", "json").stdout)["status"]
-    assert states(status) == dict.fromkeys([*STANDARD, "sealcluster"], "Ready")
+    assert states(status) == dict.fromkeys([*ADD_ONS, "sealcluster"], "Ready")
 
 
 def kubectl_adds_a_cluster_and_a_worker(own):

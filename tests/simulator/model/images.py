@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import RECIPE, Origin, is_built_in
 from sealcluster.core.errors import TerminalError, TransientError
@@ -84,7 +85,7 @@ class ModelImages:
             raise TransientError(
                 f"pulling {ref}: 503 Service Unavailable", reason=Reason.IMAGE_PULL_FAILED, remedy="no action needed: the pull is retried"
             )
-        if is_built_in(ref) and not (origin and origin.docker_hub):
+        if is_built_in(ref) and not add_on_name(ref) and not (origin and origin.docker_hub):
             asked = origin or Origin()
             self.add(built_in(ref, arch, asked.recipe or self.recipe, asked.inputs.get(HAPROXY, self.haproxy)))
             if digest not in ("", self.images[ref, arch].info.digest):

@@ -68,6 +68,11 @@ class ModelConnections:
             new_id=lambda: f"{self.chance.getrandbits(64):016x}",
         )
 
+    async def api(self, cluster, endpoints, domain, pki):
+        """The plane stands for the API of a cluster that manages itself. Only the right keys and addresses lead there."""
+        facts = await self.environment.workloads.open(cluster, endpoints, domain, pki).facts()
+        return KubeClient(self.environment.kube) if facts.reachable and not self.environment.kube.down else None
+
     def shell(self, target):
         return ModelShell(target.name, self.environment.failing_commands)
 

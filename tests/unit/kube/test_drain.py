@@ -23,6 +23,9 @@ def pod(*, owner="ReplicaSet", volumes=(), **metadata):
         (pod(owner=None), True),
         (pod(annotations={"kubernetes.io/config.mirror": "x"}), False),
         (pod(ownerReferences=[{"kind": "DaemonSet"}]), True),
+        (pod(namespace="sealcluster-system", annotations={"sealcluster.io/self-managed": "alone"}), False),
+        (pod(namespace="sealcluster-system", annotations={"sealcluster.io/self-managed": "replicated"}), True),
+        (pod(annotations={"sealcluster.io/self-managed": "alone"}), True),
         ({**pod(), "status": {"phase": "Pending"}}, True),
         ({**pod(), "status": {"phase": "Succeeded"}}, False),
         ({**pod(), "status": {"phase": "Failed"}}, False),
@@ -33,6 +36,11 @@ def test_which_pods_a_drain_evicts(found, evicted):
 
 
 SCRATCH = {"name": "scratch", "emptyDir": {}}
+
+
+def test_the_caches_of_the_clusters_own_operator_block_no_drain():
+    own = pod(volumes=[SCRATCH], namespace="sealcluster-system", annotations={"sealcluster.io/self-managed": "replicated"})
+    assert eviction_blocker(own, force=False, empty_dir=False) == ""
 
 
 @pytest.mark.parametrize(

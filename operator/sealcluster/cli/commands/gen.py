@@ -7,6 +7,7 @@ import typer
 from sealcluster.cli.context import emit, make_context
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
+from sealcluster.cli.input.own_operator import pass_settings
 from sealcluster.cli.input.request import refuse_wrong_types
 from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, OutputOptions
 
@@ -15,5 +16,7 @@ def gen(ctx: typer.Context, options: ClusterOptions, output: OutputOptions, comm
     """Print the SealCluster manifest that `run` would apply. Contacts no host and stores nothing."""
     context = make_context(ctx, common)
     document = draft(context, options).document
+    if options.self_managed:
+        pass_settings(document["spec"], context.records(options.name, refresh=False).settings())
     refuse_wrong_types(context, validated(document))
     emit(document, Format.YAML if output.format is Format.TEXT else output.format)

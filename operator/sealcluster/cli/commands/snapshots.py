@@ -28,6 +28,9 @@ from sealcluster.pki.backup_signature import public_key
 from sealcluster.status.builder import status_of
 from sealcluster.status.conditions import moment, timestamp
 
+INSIDE_TIMEOUT = "15m"
+"""How long to wait for the operator inside a cluster. It retries a snapshot that fails without end."""
+
 
 def snapshots(
     ctx: typer.Context,
@@ -115,7 +118,9 @@ def _take_inside(context: Context, records: Records, output: Format) -> None:
     """Lets the operator inside the cluster take the snapshots, and prints its list."""
     from sealcluster.cli.self_managed import changes  # noqa: PLC0415 - the client is slow to load; most commands need none
 
-    ready = changes.ask(context, records, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}, WaitOptions())
+    ready = changes.ask(
+        context, records, {SNAPSHOT_ANNOTATION: timestamp(moment(context.environment.now()))}, WaitOptions(timeout=INSIDE_TIMEOUT)
+    )
     _print(records.status(), output)
     if not ready:
         raise typer.Exit(errors.BLOCKED)

@@ -77,7 +77,7 @@ def refuse_unreachable_images(spec: SealClusterSpec, settings: Settings) -> None
         raise TerminalError(
             "making the cluster manage itself: its operator has no mirror, and cannot take over a file, a local address or a password",
             reason=Reason.INVALID_SPEC,
-            remedy=f"name one that the control-plane hosts reach in the value operator.mirror: --set '{OPERATOR}.operator.mirror=[URL]'",
+            remedy=f"name one that the control-plane hosts reach in the value operator.mirror: --set {OPERATOR}.operator.mirror=URL",
         )
 
 

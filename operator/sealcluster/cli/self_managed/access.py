@@ -14,7 +14,6 @@ from sealcluster.api import (
     RESTORE_ANNOTATION,
     RETRY_ANNOTATION,
     TAKEN_BACK_ANNOTATION,
-    Host,
     InvalidSealCluster,
     SealCluster,
     SealClusterStatus,
@@ -145,23 +144,24 @@ class OwnCluster:
         login = {**self._texts.get(("Secret", name), known), **notes}
         return {**self._texts, ("Secret", name): login} if login else dict(self._texts)
 
-    async def _ready_api(self) -> KubeClient | None:
-        spec, endpoints = self.cluster.spec, []
-        for host in spec.control_plane():
-            known = HostView(str(host.name), host, self.state.inventory.get(host.name))
-            if known.api_address:
-                way = SshWay(partial(self._target, host), known.node_ip)
-                endpoints.append(ApiServer(known.name, known.api_address, int(spec.endpoint.port), way))
-        domain = "kubernetes" if self.state.adopted else str(spec.endpoint.domain)
-        return await self._connections.api(self.name, endpoints, domain, self.pki)
+    def _control_plane(self) -> list[HostView]:
+        """Returns the control-plane hosts of the spec, and those that have left it but may still serve."""
+        specs = {str(host.name): host for host in self.cluster.spec.hosts}
+        hosts = (HostView(name, specs.get(name), self.state.inventory.get(name)) for name in {**self.state.inventory, **specs})
+        return [host for host in hosts if host.is_control_plane or host.was_control_plane]
 
-    async def _target(self, host: Host) -> HostTarget:
+    async def _ready_api(self) -> KubeClient | None:
+        endpoint, hosts = self.cluster.spec.endpoint, (host for host in self._control_plane() if host.api_address)
+        servers = [ApiServer(h.name, h.api_address, int(endpoint.port), SshWay(partial(self._target, h), h.node_ip)) for h in hosts]
+        return await self._connections.api(self.name, servers, "kubernetes" if self.state.adopted else str(endpoint.domain), self.pki)
+
+    async def _target(self, host: HostView) -> HostTarget:
         secrets = ReadOnlyManagement(self.records.management, self._referenced())
-        return await target(desired_of(self.cluster), secrets, host, self.state.inventory.get(host.name), FirstHostKeys(lambda: self.state))
+        return await target(desired_of(self.cluster), secrets, host.spec, host.entry, FirstHostKeys(lambda: self.state))
 
     async def read_hosts(self) -> None:
         """Takes the newest copy of the records that a control-plane host has, unless ours are newer."""
-        hosts = (host for host in self.cluster.spec.control_plane() if host.name in self.state.inventory)
+        hosts = (host for host in self._control_plane() if host.entry is not None)
         copies = [found for found in await asyncio.gather(*map(self._copy_on, hosts)) if found is not None]
         if not copies:
             return
@@ -171,7 +171,7 @@ class OwnCluster:
             self.cluster, self.pki = cluster.model_copy(update={"metadata": metadata}), pki
             self.state = replace(state, fence=self.state.fence, holder=self.state.holder)
 
-    async def _copy_on(self, host: Host) -> tuple[SealCluster, StateRecord, PKI] | None:
+    async def _copy_on(self, host: HostView) -> tuple[SealCluster, StateRecord, PKI] | None:
         """Returns the records on a host; None if it has none, or does not answer. Another host or the local copy then serves."""
         ports = self._connections.ports(self.records.management)
         try:

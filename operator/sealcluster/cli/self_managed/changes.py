@@ -6,7 +6,7 @@ import secrets
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, SealCluster, parse
+from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, parse
 from sealcluster.cli.context import Context
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane.pivot import for_operator, texts_for_operator
@@ -45,7 +45,9 @@ def change(
             in_force = parse({**for_operator(before), "spec": own.state.accepted}).spec
             if problems := list(refused_inside(own.name, in_force, wanted.spec, own.state)):
                 raise InvalidSealCluster(problems)
-            patch = _patch(body, wanted, _with_lost(annotations | asked, body, wait), labels)
+            patch = _metadata_patch(body, _with_lost(annotations | asked, body, wait), labels)
+            if parse(for_operator(wanted)).spec != own.cluster.spec:  # the same spec with its defaults written out would count as a change
+                patch.append({"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]})
             for (kind, name), (data, given) in texts_for_operator(records, wanted, request.referenced).items():
                 if given or await client.find(resource_of(kind), name, OPERATOR_NAMESPACE) is None:
                     await put_text(client, OPERATOR_NAMESPACE, kind, name, data)
@@ -85,16 +87,14 @@ def _with_lost(annotations: Mapping[str, str | None], body: Body, wait: WaitOpti
     return {**annotations, **lost}
 
 
-def _patch(
-    body: Body, wanted: SealCluster, annotations: Mapping[str, str | None], labels: Mapping[str, str | None]
-) -> list[dict[str, Any]]:
-    """Returns the JSON patch that replaces the spec, unless somebody else has changed it. None removes an annotation or a label."""
+def _metadata_patch(body: Body, annotations: Mapping[str, str | None], labels: Mapping[str, str | None]) -> list[dict[str, Any]]:
+    """Returns a JSON patch that fails if somebody else has changed the spec. None removes an annotation or a label."""
     metadata = body["metadata"]
     patch = [{"op": "test", "path": "/metadata/generation", "value": metadata["generation"]}]
     for field, changes in (("annotations", annotations), ("labels", labels)):
         values = {key: text for key, text in {**(metadata.get(field) or {}), **changes}.items() if text is not None}
         patch.append({"op": "add", "path": f"/metadata/{field}", "value": values})
-    return [*patch, {"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]}]
+    return patch
 
 
 def _changed_meanwhile(name: str) -> TransientError:

@@ -28,6 +28,7 @@ from sealcluster.cli.self_managed.access import Body, OwnCluster, own_cluster
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.engine.polling import SETTLING
 from sealcluster.kube.errors import Refused
 from sealcluster.status.display import remedy_of
 
@@ -35,6 +36,8 @@ INTERVAL = 2.0
 """Seconds between two reads of the SealCluster."""
 PATIENCE = 600.0
 """Seconds for which a command waits for an API server, or for the operator's first answer. A lone host may be rebooting."""
+STOPPED_FOR = 15.0
+"""Seconds for which the operator must have stopped before a command ends. Its first status may still hold what it saw before."""
 MAX_HOSTS = 30
 """Hosts that the live view shows."""
 _AWAITED = frozenset(str(reason) for reason, entry in CATALOGUE.items() if entry.nature is Nature.AWAITED)
@@ -106,20 +109,25 @@ def _goes_on(name: str) -> str:
 async def _outcome(context: Context, own: OwnCluster, asked: Mapping[str, str], draw: Callable[[StatusView], None]) -> Body:
     """Returns the SealCluster once the operator has finished or stopped."""
     shown = StatusView(own.name, SealClusterStatus())
-    heard_at = context.environment.now()
+    heard_at = working_at = context.environment.now()
     async with aclosing(versions(own)) as found:
         while True:
-            body = await anext(found)
+            body, now = await anext(found), context.environment.now()
             if isinstance(body, SealError):
+                working_at = now
                 draw(replace(shown, note="waiting for an API server"))
             elif _has_seen(body, asked):
-                shown, heard_at = view_of(body), context.environment.now()
-                if _has_ended(shown.status, asked):
+                shown, heard_at = view_of(body), now
+                patience = _patience(shown.status, asked)
+                if patience is None:
+                    working_at = now
+                elif now - working_at >= patience:
                     return body
                 draw(shown)
             else:
+                working_at = now
                 draw(replace(view_of(body), note="waiting for the operator"))
-            if context.environment.now() - heard_at > PATIENCE:
+            if now - heard_at > PATIENCE:
                 raise TransientError(
                     f"waiting for the operator inside {own.name}: no answer for {PATIENCE / 60:.0f} minutes",
                     remedy=f"see `kubectl -n {OPERATOR_NAMESPACE} get pods`, or go on without it: sealcluster take-back {own.name}",
@@ -138,13 +146,16 @@ def _has_seen(body: Body, asked: Mapping[str, str]) -> bool:
     return RETRY_ANNOTATION not in asked or status.last_handled_retry_at == newest
 
 
-def _has_ended(status: SealClusterStatus, asked: Mapping[str, str]) -> bool:
+def _patience(status: SealClusterStatus, asked: Mapping[str, str]) -> float | None:
+    """Returns the seconds for which this status must last until the command ends; None while the operator works."""
     if working := _true(status, ConditionType.RECONCILING):
-        return working.reason in _AWAITED
+        return STOPPED_FOR if working.reason in _AWAITED else None
+    if _true(status, ConditionType.STALLED) or _true(status, ConditionType.PAUSED):
+        return STOPPED_FOR
     if _true(status, ConditionType.READY) is None:
-        return True
+        return SETTLING  # a replica that has just taken over does not know that pods are still starting
     ours = (request for request in status.requests or () if asked.get(request.annotation) == request.value)
-    return all(request.state not in (RequestState.WAITING, RequestState.RUNNING) for request in ours)
+    return None if any(request.state in (RequestState.WAITING, RequestState.RUNNING) for request in ours) else 0.0
 
 
 def _true(status: SealClusterStatus, kind: ConditionType) -> Condition | None:

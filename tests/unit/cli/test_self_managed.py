@@ -1,0 +1,336 @@
+"""--self-managed: the command line speaks to the operator inside the cluster, and does from outside what that cannot do."""
+
+import json
+import random
+import re
+import shlex
+
+import pytest
+import yaml
+
+from sealcluster.cli.input import own_operator
+from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.pivot import Handover, put_text
+from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.kube.secret_data import AGENT, IDENTITY
+from simulator.model.images import NEWER
+
+from .own_cluster import OPERATOR, OwnCluster, operator_image
+
+pytestmark = pytest.mark.scenarios
+
+READY = "default is ready and manages itself"
+THREE = "10.0.0.11-10.0.0.13"
+WORKER = {"op": "add", "path": "/spec/hosts/-", "value": {"name": "w", "address": "10.0.0.14", "roles": ["worker"]}}
+
+
+@pytest.fixture
+def own(cli, monkeypatch):
+    """Four machines, which have no cluster yet."""
+    monkeypatch.setenv("SEALCLUSTER_MIRROR", "https://mirror.invalid")  # that of all tests is local, and the model asks none
+    cluster = OwnCluster(cli)
+    cluster.machines = cli.machines("a", "b", "c", "d")
+    yield cluster
+    cluster.end()
+
+
+def succeeds(done):
+    assert done.code == 0, done.err
+    assert READY in done.err
+    return done
+
+
+@pytest.fixture
+def lone(own):
+    succeeds(own.cli.run("--self-managed"))
+    return own
+
+
+@pytest.fixture
+def three(own):
+    succeeds(own.cli.run("--self-managed", masters=THREE))
+    return own
+
+
+def commands_in(message):
+    return [shlex.split(words) for words in re.findall(r"sealcluster ((?:take-back|restore|delete|edit) [^,;\n]+)", message)]
+
+
+def jobs(own):
+    return dict(own.model.ledger.starts)
+
+
+def test_run_hands_over_and_later_commands_speak_to_the_operator(lone):
+    cli = lone.cli
+    assert json.loads(lone.secret("default-state", "state.json"))["holder"].startswith("operator-")
+    done = succeeds(cli("run", "--nodes", "10.0.0.12"))
+    assert "default-w1: join" in done.err
+    assert [host["name"] for host in lone.body["spec"]["hosts"]] == ["default-m1", "default-w1"]
+    assert json.loads(lone.secret("default-state", "state.json"))["holder"].startswith("operator-")
+    lone.patch([WORKER])
+    lone.until("Ready")
+    assert "it manages itself" in cli("status").out
+    assert json.loads(cli("status", "-o", "json").out)["status"]["nodes"]["ready"] == 3
+    assert "w " in cli("exec", "--hosts", "w", "--", "true").out.replace(":", " ")
+    assert "manages itself" in cli("list").out
+    assert "nothing to do" in cli("plan").out
+    generation = lone.body["metadata"]["generation"]
+    succeeds(cli.run("--self-managed"))
+    assert lone.body["metadata"]["generation"] == generation
+
+
+def test_it_works_on_an_existing_cluster_and_with_a_manifest(own):
+    cli, file = own.cli, own.cli.folder / "cluster.yaml"
+    assert cli.run().code == 0
+    file.write_text(cli("gen", "--self-managed").out)
+    succeeds(cli("apply", "-f", str(file)))
+    document = yaml.safe_load(file.read_text())
+    document["spec"]["hosts"][0]["labels"] = {"rack": "1"}
+    file.write_text(yaml.safe_dump(document))
+    succeeds(cli("apply", "-f", str(file)))
+    assert own.nodes()["default-m1"].labels["rack"] == "1"
+    assert own.body["spec"]["ssh"]["credentialsSecretRef"] == {"name": "default-ssh"}
+
+
+def test_edit_changes_the_operators_object(lone):
+    editor = "sed -i s/deletionPolicy:.*/deletionPolicy:\\ Reset/"
+    succeeds(lone.cli("edit", stdin="y\n", env={"VISUAL": editor}))
+    assert lone.body["spec"]["deletionPolicy"] == "Reset"
+
+
+def test_new_credentials_reach_the_operator(lone):
+    lone.machines["a"].login.password = "another"
+    lone.cli.password.write_text("another")
+    succeeds(lone.cli("retry", "--password-file", str(lone.cli.password)))
+    assert lone.secret("default-ssh", "password") == "another"
+
+
+def test_the_cluster_cannot_name_key_files_of_this_computer(lone):
+    data = {"password": "secret", AGENT: "true", IDENTITY: "{}"}
+    lone.run(put_text(KubeClient(lone.kube), OPERATOR_NAMESPACE, "Secret", "default-ssh", data))
+    assert lone.cli("status").code == 0
+    assert json.loads((lone.cli.state / "default/secrets/default-ssh.json").read_text()) == {"password": "secret"}
+
+
+def test_an_interrupted_handover_resumes(own, monkeypatch):
+    async def interrupted(self, parcel):
+        raise OSError("the link went down")
+
+    with monkeypatch.context() as patched:
+        patched.setattr(Handover, "write", interrupted)
+        assert own.cli.run("--self-managed").code == 1
+    succeeds(own.cli.run("--self-managed"))
+
+
+def test_its_only_control_plane_host_is_replaced(lone):
+    file = lone.cli.folder / "cluster.yaml"
+    document = yaml.safe_load(lone.cli("gen", "--self-managed").out)
+    document["spec"]["hosts"][0] |= {"name": "new", "address": "10.0.0.12"}
+    file.write_text(yaml.safe_dump(document))
+    assert "new: join" in succeeds(lone.cli("apply", "-f", str(file), "--yes")).err
+    assert set(lone.nodes()) == {"new"}
+
+
+def test_the_replicas_follow_the_control_plane(lone):
+    def replicas():
+        (kube,) = lone.model.control_planes.by_ca.values()
+        return next(found.body["data"]["values"] for key, found in kube.objects.items() if key.name == "operator")
+
+    assert replicas() == "{'replicas': 1}"
+    succeeds(lone.cli("run", "--masters", THREE))
+    assert replicas() == "{'replicas': 2}"
+
+
+@pytest.mark.parametrize("size", ["lone", "three"])
+def test_a_restore_follows_the_messages_and_old_records_do_nothing(request, size):
+    own = request.getfixturevalue(size)
+    snapshot = own.take_snapshot()
+    own.patch([WORKER])
+    own.until("Ready")
+    before = jobs(own)
+    own.annotate("restore", snapshot)
+    take_back, restore = commands_in(own.until("Stalled")["message"])
+    assert commands_in(own.cli("restore", "--snapshot", snapshot).err) == [take_back, restore]
+    assert own.cli(*take_back).code == 0
+    own.wait(lambda: own.condition("Stalled")["reason"] == "NeedsCommandLine")
+    assert {key[1] for key, count in jobs(own).items() if count != before.get(key)} <= {"safeguards", "fence"}
+    succeeds(own.cli(*restore, "--yes"))
+    assert own.snapshot is None, "the API had the old objects"
+    assert "w" in own.nodes()
+    assert own.body["spec"]["hosts"][-1]["name"] == "w"
+    assert "sealcluster.io/restore" not in own.body["metadata"].get("annotations", {})
+
+
+def test_an_operator_that_a_restore_brought_back_waits_for_the_command_line(lone, monkeypatch):
+    snapshot = lone.take_snapshot()
+    lone.patch([WORKER])
+    lone.until("Ready")
+    assert lone.cli("take-back").code == 0
+    with monkeypatch.context() as patched:
+        patched.setattr("sealcluster.cli.reconcile.operator_entry", lambda _spec: None)  # as if the command ended just before
+        assert lone.cli("restore", "--snapshot", snapshot, "--yes").code == 0
+    before = jobs(lone)
+    stalled = lone.until("Stalled")
+    assert (stalled["reason"], "sealcluster retry default" in stalled["message"]) == ("RecordsOutdated", True)
+    lone.annotate("snapshot", "now")
+    lone.pass_time(900)
+    assert jobs(lone) == before
+    succeeds(lone.cli("retry"))
+
+
+def test_a_cluster_without_a_quorum_is_taken_back_with_what_only_kubectl_knew(three):
+    cli = three.cli
+    three.patch([WORKER])
+    three.annotate("rotate-encryption-key", "1")
+    three.until("Ready")
+    three.wait(lambda: '"w"' in (three.machines["c"].files.text(RECORDS_COPY) or ""))
+    three.pass_time(60)
+    lost = ",".join(f"default-m{number}={three.machines[name].machine_id}" for number, name in ((1, "a"), (2, "b")))
+    for name in "ab":
+        cli.environment.power_off(three.machines[name])
+    three.pass_time(30)
+    refused = cli("retry")
+    assert (refused.code, "sealcluster take-back default" in refused.err) == (1, True)
+    assert "using the last copy" in cli("status").err
+    assert cli("take-back").code == 0
+    assert three.local_spec()["hosts"][-1]["name"] == "w"
+    succeeds(cli("restore", "--snapshot", "default-m3/data", "--acknowledge-lost", lost, "--yes"))
+    assert set(three.nodes()) == {"default-m3", "w"}
+
+
+def test_commands_find_the_cluster_after_kubectl_has_replaced_its_authorities(lone):
+    before = lone.cli("kubeconfig").out
+    for name in ("rotate-authorities", "retire-authorities"):
+        lone.annotate(name, "1")
+    lone.wait(lambda: [request["state"] for request in lone.body["status"].get("requests", ())] == ["Done"])
+    lone.until("Ready")
+    done = lone.cli("kubeconfig")
+    assert (done.err, done.out != before) == ("", True)
+    succeeds(lone.cli("rotate-authorities", "--retire", "--yes"))
+
+
+def test_a_reset_is_refused_inside_and_done_from_outside(lone):
+    lone.patch({"spec": {"deletionPolicy": "Reset"}})
+    lone.run(KubeClient(lone.kube).delete(SEALCLUSTERS, "default", OPERATOR_NAMESPACE))
+    take_back, delete = commands_in(lone.until("Stalled")["message"])
+    assert set(lone.nodes()) == {"default-m1"}
+    assert commands_in(lone.cli("delete", "--reset", "--yes").err) == [take_back, delete]
+    assert lone.cli(*take_back).code == 0
+    assert "default is deleted" in lone.cli(*delete, "--yes").err
+
+
+def test_a_deleted_object_is_replaced(lone):
+    lone.patch({"spec": {"deletionPolicy": "Retain"}})
+    lone.run(KubeClient(lone.kube).delete(SEALCLUSTERS, "default", OPERATOR_NAMESPACE))
+    lone.pass_time(30)
+    assert "sealcluster take-back default" in lone.cli("retry").err
+    assert lone.cli("take-back").code == 0
+    succeeds(lone.cli("retry"))
+
+
+@pytest.mark.parametrize(
+    ("step", "said"),
+    [
+        ({"op": "add", "path": "/spec/hosts/0/nodeIP", "value": "10.0.0.99"}, "cannot move all of them"),
+        ({"op": "remove", "path": "/spec/images/2"}, "cannot end its own management"),
+        ({"op": "add", "path": "/spec/images/2/mode", "value": "Remove"}, "cannot end its own management"),
+        ({"op": "add", "path": "/spec/images/2/values/operator", "value": {"replicas": 0}}, "set spec.paused"),
+        ({"op": "add", "path": "/spec/images/2/ref", "value": "sealcluster:v99.0.0"}, "run --name default --self-managed"),
+    ],
+    ids=["move", "no entry", "removal", "no replica", "other version"],
+)
+def test_edits_that_would_stop_the_operator_are_refused(lone, step, said):
+    lone.pass_time(60)
+    before = jobs(lone)
+    lone.patch([step])
+    stalled = lone.until("Stalled")
+    assert (stalled["reason"], said in stalled["message"]) == ("NeedsCommandLine", True)
+    assert jobs(lone) == before
+
+
+def test_the_command_line_refuses_such_an_edit_before_it_is_stored(lone):
+    file = lone.cli.folder / "cluster.yaml"
+    document = yaml.safe_load(lone.cli("gen", "--self-managed").out)
+    del document["spec"]["images"][2]
+    file.write_text(yaml.safe_dump(document))
+    done = lone.cli("apply", "-f", str(file))
+    assert (done.code, lone.body["metadata"]["generation"]) == (2, 1)
+    assert lone.cli("take-back").code == 0
+    done = lone.cli("apply", "-f", str(file))
+    assert (done.code, READY in done.err) == (0, False)
+
+
+def test_a_newer_command_line_updates_the_operator(lone, monkeypatch):
+    newer = "sealcluster:v99.0.0"
+    lone.environment.images.add(operator_image(newer))
+    assert f"can only assemble {OPERATOR}" in lone.cli("run", newer).err
+    monkeypatch.setattr(own_operator, "own_version", lambda: "99.0.0")
+    succeeds(lone.cli("run", "--self-managed"))
+    assert lone.body["spec"]["images"][2]["ref"] == newer
+
+
+def test_a_silent_operator_is_named(lone):
+    lone.enabled = False
+    done = lone.cli("retry")
+    assert (done.code, "no answer for 10 minutes" in done.err, "sealcluster take-back default" in done.err) == (1, True, True)
+
+
+def test_a_lost_state_directory_is_recovered_from_a_host(lone):
+    lone.patch([WORKER])
+    lone.until("Ready")
+    lone.pass_time(60)
+    lone.cli.state = lone.cli.folder / "new"
+    succeeds(lone.cli("recover", "--from-host", "10.0.0.11", "--password-file", str(lone.cli.password), "--yes"))
+    assert lone.body["spec"]["hosts"][-1]["name"] == "w"
+
+
+@pytest.mark.parametrize("mirror", ["http://127.0.0.1:5081", "https://user:word@mirror.example", "site.tar"])
+def test_a_mirror_that_the_operator_cannot_get_is_refused_at_once(own, mirror, monkeypatch):
+    monkeypatch.chdir(own.cli.folder)
+    (own.cli.folder / "site.tar").touch()
+    done = own.cli.run("--self-managed", "--mirror", mirror)
+    assert (done.code, "operator.mirror" in done.err, "word@" in done.err, jobs(own)) == (2, True, False, {})
+
+
+def test_the_operator_gets_the_mirror_and_registries(own):
+    succeeds(own.cli.run("--self-managed", "--mirror", "https://mirror.example", "--insecure-registry", "10.0.0.5:5000"))
+    wanted = {"mirror": ["https://mirror.example"], "insecureRegistries": ["10.0.0.5:5000"]}
+    assert own.body["spec"]["images"][2]["values"] == {"operator": wanted, "selfManaged": {"enabled": True}}
+
+
+def test_only_a_self_managed_cluster_can_be_taken_back(cli):
+    cli.machines("a")
+    assert cli.run().code == 0
+    assert "already manages" in cli("take-back").err
+    assert cli("pivot", "default", "-n", "clusters").code == 0
+    assert cli("take-back").code == 2
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", range(50000, 50006))
+def test_it_is_taken_back_at_any_moment_of_other_work(three, seed):
+    """kubectl begins something, a host may lose its power, and the command line takes the cluster back in the middle."""
+    chance, cli = random.Random(seed), three.cli
+    snapshot = three.take_snapshot()
+    upgrade = {"op": "replace", "path": "/spec/images/0/ref", "value": NEWER}
+    three.patch(chance.sample([upgrade, WORKER], chance.randint(1, 2)))
+    three.pass_time(chance.uniform(5, 200))
+    dead = chance.sample([three.machines[name] for name in "abc"], chance.randint(0, 2))
+    for machine in dead:
+        cli.environment.power_off(machine)
+    three.pass_time(chance.uniform(0, 60))
+    assert cli("take-back").code == 0
+
+    async def switch_on():
+        for machine in dead:
+            three.model.power_on(machine)
+
+    three.run(switch_on())
+    three.pass_time(chance.uniform(60, 200))
+    done = cli("retry")
+    if "take-over" in done.err:  # the operator has gone on before the hosts heard of the command line
+        done = cli("take-over", "--yes")
+    succeeds(done)
+    assert cli("take-back").code == 0
+    succeeds(cli("restore", "--snapshot", snapshot, "--yes"))
