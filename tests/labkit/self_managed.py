@@ -1,13 +1,17 @@
 """A cluster on lab machines that manages itself, as its user sees it: the installed command line, and kubectl."""
 
 import json
+import re
+import shutil
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from labkit import own_wheel
 from labkit.chart import NAMESPACE
 from labkit.cluster import Cluster
+from labkit.manifests import ROOT
 from labkit.product import Site, wait_for
 from sealab.machines import Machine
 from sealcluster.controller.sharing import shard_of
@@ -15,6 +19,18 @@ from sealcluster.kube.lease import MEMBERS
 
 OWN = ("default", NAMESPACE)
 """Name and namespace of the cluster's own SealCluster."""
+
+
+def next_version(folder: Path) -> tuple[Path, str]:
+    """Installs this work tree as a later release. Returns its command `sealcluster` and its version."""
+    version, source = "0.99.0", folder / "source"
+    for name in ("operator", "charts"):
+        shutil.copytree(ROOT / name, source / name, symlinks=True, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("pyproject.toml", "README.md", "LICENSE", "NOTICE"):
+        shutil.copy(ROOT / name, source / name)
+    for file in (source / "pyproject.toml", source / "charts/sealcluster/Chart.yaml"):
+        file.write_text(re.sub(r'^((?:version|appVersion)(?::| =) "?)[\d.]+', rf"\g<1>{version}", file.read_text(), flags=re.MULTILINE))
+    return own_wheel.install(folder, source), version
 
 
 class AnyServer(Cluster):

@@ -79,11 +79,12 @@ spec:
           containerPort: {{ .Values.ui.port }}
           protocol: TCP
         {{- end }}
+        {{- /* Python compiles its sources at each start, which takes minutes on a busy host. */}}
         startupProbe:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 2
           timeoutSeconds: 5
-          failureThreshold: 60
+          failureThreshold: 240
         livenessProbe:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 10

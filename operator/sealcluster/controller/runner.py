@@ -18,7 +18,7 @@ from sealcluster.controller.metrics import CONTENT_TYPE, Metrics
 from sealcluster.controller.phase_durations import Histogram
 from sealcluster.controller.probes import ProbeServer
 from sealcluster.controller.settings import Settings
-from sealcluster.controller.sharing import ALL_SHARDS, SHARDS, end_process
+from sealcluster.controller.sharing import ALL_SHARDS, SHARDS, STRETCH_INSIDE, end_process
 from sealcluster.controller.sharing_thread import SharingThread
 from sealcluster.core.errors import SealError
 from sealcluster.engine import Report
@@ -98,7 +98,8 @@ class Operator:
                 if settings.lease is None:
                     await self._manage(client, transport, stop)
                     return
-                self._sharing = SharingThread(self._connect, settings.lease, settings.instance, self._assign, self._lost)
+                stretch = 1 if settings.own_cluster is None else STRETCH_INSIDE
+                self._sharing = SharingThread(self._connect, settings.lease, settings.instance, self._assign, self._lost, stretch)
                 async with self._sharing:
                     await _first(stop.wait(), self._sharing.join())
                     if stop.is_set() or await self._manage(client, transport, stop):

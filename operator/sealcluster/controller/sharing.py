@@ -35,6 +35,9 @@ RETRY_SECONDS = 1.5
 """Seconds between two renewals."""
 REQUEST_SECONDS = 2.5
 """Time limit of one request, so that an attempt without an answer leaves time for another one."""
+STRETCH_INSIDE = 5
+"""Factor for these four times if the operator manages the cluster that holds the Lease. That cluster's etcd pauses when a host fails or
+is overloaded, and all replicas would end just when they are needed."""
 CALM_SECONDS = 30.0
 """An operator gives shards up only if no operator has come or gone for this long. So a rolling update moves each SealCluster once."""
 
@@ -52,7 +55,8 @@ class Shares:
     `now` is the monotonic clock of this process. It is never compared with the times in the Lease, which come from other machines.
     """
 
-    def __init__(self, identity: str) -> None:
+    def __init__(self, identity: str, stretch: int = 1) -> None:
+        self._stretch = stretch
         self.identity = identity
         self.lease = Lease()
         """The Lease as it was read or written last."""
@@ -109,7 +113,7 @@ class Shares:
         missing = max(0, self._share(others) - len(self.busy))
         text = date.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         members = {**others, self.identity: Member(self.busy | frozenset(sorted(free)[:missing]), text)}
-        renewed = replace(self.lease, seconds=LEASE_SECONDS, renewed=text, members=members)
+        renewed = replace(self.lease, seconds=LEASE_SECONDS * self._stretch, renewed=text, members=members)
         if self.lease.holder in members:
             return renewed
         return replace(renewed, holder=self.identity, acquired=text, transitions=self.lease.transitions + 1)
@@ -117,7 +121,7 @@ class Shares:
     def written(self, claim: Lease, sent: float) -> None:
         """The claim was written. `sent`: before the request."""
         self.lease = claim
-        self.valid_until = sent + MEMBER_SECONDS
+        self.valid_until = sent + MEMBER_SECONDS * self._stretch
 
     def assign(self, now: float) -> bool:
         """Decide on which shards to work, after the claim was written. Returns False if nothing changes and no work has to end."""
@@ -136,7 +140,7 @@ class Shares:
 
     def pause(self, now: float) -> float:
         """Seconds until the next renewal. An entry that expires before is taken care of at once."""
-        return min([RETRY_SECONDS, *(self._seen[name][1] + self.lease.seconds - now for name in self._others(now))])
+        return min([RETRY_SECONDS * self._stretch, *(self._seen[name][1] + self.lease.seconds - now for name in self._others(now))])
 
     def _others(self, now: float) -> dict[str, Member]:
         """The other operators that may still be at work."""
@@ -165,7 +169,7 @@ class Sharing:
     """Takes part for one process.
 
     `assign` gets the shards on which the process should work, starts and stops work accordingly, and returns True if all other work has ended.
-    Otherwise, it is called again. `lost` is called with the cause if the process must end.
+    Otherwise, it is called again. `lost` is called with the cause if the process must end. `stretch` is a factor for all times of the Lease.
     """
 
     def __init__(
@@ -174,9 +178,11 @@ class Sharing:
         instance: str,
         assign: Callable[[frozenset[int]], Awaitable[bool]],
         lost: Callable[[str], None] = end_process,
+        stretch: int = 1,
     ) -> None:
+        self._stretch = stretch
         self._store = store
-        self._shares = Shares(f"{instance}_{secrets.token_hex(4)}")  # a restarted process is a new member
+        self._shares = Shares(f"{instance}_{secrets.token_hex(4)}", stretch)  # a restarted process is a new member
         self._assign = assign
         self._lost = lost
         self._assignment: asyncio.Task[None] | None = None
@@ -205,7 +211,7 @@ class Sharing:
             while not await self._leave():
                 pass
         except SealError as error:
-            log.warning("%s; other operators take over after %d s", error, LEASE_SECONDS)
+            log.warning("%s; other operators take over after %d s", error, LEASE_SECONDS * self._stretch)
 
     async def _leave(self) -> bool:
         """Returns False if another operator has written the Lease at the same time."""
@@ -228,7 +234,7 @@ class Sharing:
                     await self._attempt()
                     deadline.reschedule(shares.valid_until)
         except TimeoutError:
-            return f"{self._store} was not renewed for {MEMBER_SECONDS:g} s"
+            return f"{self._store} was not renewed for {MEMBER_SECONDS * self._stretch:g} s"
         return f"{shares.successor} has taken over from this operator ({self._store})"
 
     def _renewal_ended(self, renewal: asyncio.Task[str]) -> None:

@@ -26,7 +26,9 @@ class SharingThread:
         instance: str,
         assign: Callable[[frozenset[int]], bool],
         lost: Callable[[str], None],
+        stretch: int = 1,
     ) -> None:
+        self._stretch = stretch
         self._connect = connect
         self._lease = lease
         self._instance = instance
@@ -69,8 +71,8 @@ class SharingThread:
     # --- in the thread -----------------------------------------------------------------------------------------
     async def _join(self) -> None:
         self._transport = await self._connect()
-        client = KubeClient(self._transport, timeout=REQUEST_SECONDS, attempts=1)
-        self._sharing = Sharing(LeaseStore(client, *self._lease), self._instance, self._assign_in_main_loop, self._lost)
+        client = KubeClient(self._transport, timeout=REQUEST_SECONDS * self._stretch, attempts=1)
+        self._sharing = Sharing(LeaseStore(client, *self._lease), self._instance, self._assign_in_main_loop, self._lost, self._stretch)
         await self._sharing.join()
 
     async def _assign_in_main_loop(self, shards: frozenset[int]) -> bool:

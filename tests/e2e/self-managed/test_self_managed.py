@@ -10,7 +10,7 @@ from labkit import own_wheel
 from labkit.add_ons import states
 from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
-from labkit.self_managed import OWN, SelfManaged
+from labkit.self_managed import OWN, SelfManaged, next_version
 from labkit.worker_clients import Writer
 from sealab import faults
 from sealab.machines import MachineSpec
@@ -44,6 +44,15 @@ def one_command_creates_it(own, mirror):
     assert len(set(own.pods().values())) == 2
     status = json.loads(own.command("status", "-o", "json").stdout)["status"]
     assert states(status) == dict.fromkeys([*ADD_ONS, "sealcluster"], "Ready")
+
+
+def a_newer_command_line_updates_the_operator(own):
+    before = own.pods()
+    own.program, version = next_version(own.site.folder / "newer")
+    assert "default is ready and manages itself" in own.command("run", "--self-managed").stderr
+    assert own.cluster.get("deployment", "sealcluster", "-n", OWN[1])["metadata"]["labels"]["app.kubernetes.io/version"] == version
+    assert not before.keys() & own.pods().keys()
+    assert len(set(own.pods().values())) == 2
 
 
 def kubectl_adds_a_cluster_and_a_worker(own):
@@ -134,6 +143,7 @@ def it_manages_both_again(own):
 def test_a_cluster_manages_itself_and_another(own, limit):
     own, mirror = own
     one_command_creates_it(own, mirror)
+    a_newer_command_line_updates_the_operator(own)
     kubectl_adds_a_cluster_and_a_worker(own)
     writer = kubectl_upgrades_it_without_a_failed_write(own)
     limit(writer.longest(), 3, "the longest write")

@@ -137,9 +137,9 @@ def test_the_replicas_follow_the_control_plane(lone):
         (kube,) = lone.model.control_planes.by_ca.values()
         return next(found.body["data"]["values"] for key, found in kube.objects.items() if key.name == "operator")
 
-    assert replicas() == "{'replicas': 1}"
+    assert "'replicas': 1" in replicas()
     succeeds(lone.cli("run", "--masters", THREE))
-    assert replicas() == "{'replicas': 2}"
+    assert "'replicas': 2" in replicas()
 
 
 @pytest.mark.parametrize("size", ["lone", "three"])
@@ -272,6 +272,7 @@ def test_a_newer_command_line_updates_the_operator(lone, monkeypatch):
 
 def test_a_silent_operator_is_named(lone):
     lone.enabled = False
+    lone.pass_time(10)
     done = lone.cli("retry")
     assert (done.code, "no answer for 10 minutes" in done.err, "sealcluster take-back default" in done.err) == (1, True, True)
 
