@@ -103,6 +103,8 @@ class SelfManaged:
 
     def working_host(self) -> str:
         """Returns the host of the replica that works on the cluster itself, by the Lease; empty while none does."""
+        if len(self.hosts) == 1:
+            return next(iter(self.hosts))
         shard = shard_of(self.seal(*OWN)["metadata"]["uid"])
         members = json.loads(self.cluster.get("lease", "sealcluster", "-n", NAMESPACE)["metadata"]["annotations"][MEMBERS])
         pod = next((name.rpartition("_")[0] for name, member in members.items() if shard in member["shards"]), "")

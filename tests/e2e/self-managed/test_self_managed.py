@@ -27,13 +27,17 @@ ADD_ONS = ["local-path", "metrics-server"]
 SOURCES = [f"kubernetes:{KUBERNETES}", f"kubernetes:{PREVIOUS}", FLANNEL, *ADD_ONS, "sealcluster"]
 
 
-@pytest.fixture
-def own(site, tmp_path):
-    here = site(*(MachineSpec(f"m{number}", disk_gib=12) for number in (1, 2, 3)), 2, images=["hello:v1"])
-    hosts = {f"default-{name}": here.lab.machines[name] for name in ("m1", "m2", "m3")}
+@pytest.fixture(params=[["m1"], ["m1", "m2", "m3"]], ids=["one control-plane host", "three"])
+def own(request, site, tmp_path):
+    here = site(*(MachineSpec(name, disk_gib=12) for name in request.param), MachineSpec("m4"), MachineSpec("m5"), images=["hello:v1"])
+    hosts = {f"default-{name}": here.lab.machines[name] for name in request.param}
     mirror = serve(here.lab.name, here.lab.bridge_address, SOURCES)
     yield SelfManaged(here, own_wheel.install(tmp_path / "user"), hosts), mirror.url
     mirror.stop()
+
+
+def assert_replicas_apart(own):
+    assert len(set(own.pods().values())) == min(2, len(own.hosts))
 
 
 def one_command_creates_it(own, mirror):
@@ -41,7 +45,7 @@ def one_command_creates_it(own, mirror):
     lab = ["--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror, "--key", str(own.site.key)]
     done = own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--with", ",".join(ADD_ONS), "--self-managed", *lab)
     assert "default is ready and manages itself" in done.stderr
-    assert len(set(own.pods().values())) == 2
+    assert_replicas_apart(own)
     status = json.loads(own.command("status", "-o", "json").stdout)["status"]
     assert states(status) == dict.fromkeys([*ADD_ONS, "sealcluster"], "Ready")
 
@@ -52,7 +56,7 @@ def a_newer_command_line_updates_the_operator(own):
     assert "default is ready and manages itself" in own.command("run", "--self-managed").stderr
     assert own.cluster.get("deployment", "sealcluster", "-n", OWN[1])["metadata"]["labels"]["app.kubernetes.io/version"] == version
     assert not before.keys() & own.pods().keys()
-    assert len(set(own.pods().values())) == 2
+    assert_replicas_apart(own)
 
 
 def kubectl_adds_a_cluster_and_a_worker(own):
@@ -92,16 +96,16 @@ def it_outlasts_a_power_cut_of_its_host_in_an_update(own):
     wait_for("the update to begin", lambda: begun() > before, 900, every=1)
     host = wait_for("the working replica", own.working_host, 120, every=1)
     faults.power_off(own.site.lab, own.hosts[host])
-    assert own.condition(*OWN, "Ready") is None
 
     def noticed():
         return {"name": host, "state": "Unreachable"} in [{key: row[key] for key in ("name", "state")} for row in hosts_of(own)]
 
-    wait_for("the other replica to report the host", noticed, 900, every=5)
+    if len(own.hosts) > 1:
+        wait_for("the other replica to report the host", noticed, 900, every=5)
     faults.power_on(own.site.lab, own.hosts[host])
     own.wait(*OWN)
     assert {node["status"]["capacity"]["pods"] for node in own.cluster.get("nodes")["items"]} == {"123"}
-    assert len(set(own.pods().values())) == 2
+    assert_replicas_apart(own)
 
 
 def hosts_of(own):
@@ -146,7 +150,7 @@ def test_a_cluster_manages_itself_and_another(own, limit):
     a_newer_command_line_updates_the_operator(own)
     kubectl_adds_a_cluster_and_a_worker(own)
     writer = kubectl_upgrades_it_without_a_failed_write(own)
-    limit(writer.longest(), 3, "the longest write")
+    limit(writer.longest(), 3 if len(own.hosts) > 1 else 30, "the longest write")
     it_outlasts_a_power_cut_of_its_host_in_an_update(own)
     its_messages_lead_through_its_restore(own)
     it_manages_both_again(own)

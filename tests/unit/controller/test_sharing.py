@@ -9,6 +9,7 @@ from sealcluster.controller.sharing import (
     LEASE_SECONDS,
     MEMBER_SECONDS,
     RETRY_SECONDS,
+    STRETCH_INSIDE,
     Shares,
     Sharing,
     shard_of,
@@ -30,6 +31,16 @@ def lease(renewed: str = "1", **members: frozenset[int]) -> Lease:
 def test_the_shard_of_a_cluster_never_changes() -> None:
     """Operators of different releases must agree about it."""
     assert [shard_of(uid) for uid in ("6e8a1c9e-0b4e-4b6f-9d0c-2f1f2a3b4c5d", "u1", "u2")] == [6, 2, 24]
+
+
+def test_an_operator_inside_its_cluster_outlasts_a_pause_of_etcd_and_still_ends_before_others_take_over() -> None:
+    shares, other = Shares("a", STRETCH_INSIDE), Shares("b", STRETCH_INSIDE)
+    claim = shares.claim(NOON, 100.0)
+    shares.written(claim, 100.0)
+    other.observe(claim, 100.0)
+    assert shares.valid_until == 130.0
+    assert other.claim(NOON, 139.9).members["b"].shards == frozenset()
+    assert other.claim(NOON, 140.0).members["b"].shards == ALL_SHARDS
 
 
 def test_shards_are_taken_when_their_operator_was_seen_unchanged_for_the_duration_of_the_lease() -> None:
