@@ -79,12 +79,12 @@ spec:
           containerPort: {{ .Values.ui.port }}
           protocol: TCP
         {{- end }}
-        {{- /* Python compiles its sources at each start, which takes minutes on a busy host. */}}
+        {{- /* Python compiles its sources at each start. That can take minutes on a control-plane host that has just booted. */}}
         startupProbe:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 2
           timeoutSeconds: 5
-          failureThreshold: 240
+          failureThreshold: {{ if $selfManaged }}240{{ else }}60{{ end }}
         livenessProbe:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 10

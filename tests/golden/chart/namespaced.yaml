@@ -242,7 +242,7 @@ spec:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 2
           timeoutSeconds: 5
-          failureThreshold: 240
+          failureThreshold: 60
         livenessProbe:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 10
