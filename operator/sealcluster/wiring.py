@@ -14,7 +14,6 @@ from pathlib import Path
 
 from sealcluster.api.conditions import Reason
 from sealcluster.backup.store import S3Backups
-from sealcluster.core import user_text
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
 from sealcluster.engine import Ports
@@ -24,6 +23,7 @@ from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.workload import KubeWorkloads
 from sealcluster.pki.adapter import Certificates
+from sealcluster.readers import user_text
 from sealcluster.render.kubeconfig import admin_kubeconfig
 from sealcluster.ssh.settings import SshSettings
 

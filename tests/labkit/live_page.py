@@ -29,7 +29,7 @@ from sealcluster.api.status import (
 )
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.evidence import Evidence
-from sealcluster.rules.preflight import Check
+from sealcluster.rules.preflight.checks import Check
 from sealcluster.status.conditions import Assessment, Cause, moment, phase_word, set_conditions, summarize
 from sealcluster.status.preflight_report import dumps
 from sealcluster.ui.clusters import VisibleClusters

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.status import ConditionStatus
+from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.engine.progress_deadline import DEADLINE
-from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.rules.names import running_job
 from sealcluster.status.report import Report
 from simulator.model.model import Model

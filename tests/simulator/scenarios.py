@@ -21,7 +21,7 @@ from sealcluster.core.backup_content import object_name
 from sealcluster.core.state import EncryptionRecord
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.etcd_snapshots import request_served
-from sealcluster.rules.etcd_snapshots import REQUESTED_JOB
+from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
 from simulator.effects import SIDES, Crash, CrashAt

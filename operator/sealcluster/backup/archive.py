@@ -20,9 +20,10 @@ from typing import IO, Any, TypeVar
 import pyrage
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core import backup_content, user_text
+from sealcluster.core import backup_content
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.ports import Database, Records
+from sealcluster.readers import user_text
 
 T = TypeVar("T")
 BLOCK = 1 << 20

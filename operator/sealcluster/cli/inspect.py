@@ -17,9 +17,9 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.look import Look
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
-from sealcluster.rules.conversion import hosts_to_compare, still_foreign, target
-from sealcluster.rules.differences import Difference
-from sealcluster.rules.foreign_cluster import ForeignCluster
+from sealcluster.rules.adoption.conversion import hosts_to_compare, still_foreign, target
+from sealcluster.rules.adoption.differences import Difference
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
 
 def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False) -> Report:

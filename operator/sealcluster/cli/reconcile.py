@@ -17,6 +17,7 @@ from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.own_operator import refuse_other_version, refuse_unreachable_images
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
+from sealcluster.cli.lost_records import former_cluster
 from sealcluster.cli.options import Format, RegistryOptions, WaitOptions
 from sealcluster.cli.output.report_changes import last_output
 from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
@@ -30,9 +31,8 @@ from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
-from sealcluster.rules.etcd_snapshots import without_snapshot
+from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.host_removal import what_is_left
-from sealcluster.rules.lost_records import former_cluster
 from sealcluster.rules.self_management import operator_entry, replaces_operator
 from sealcluster.status.builder import History
 from sealcluster.status.conditions import moment, timestamp

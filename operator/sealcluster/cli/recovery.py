@@ -23,7 +23,7 @@ from sealcluster.core.backup_content import SNAPSHOT
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Records as BackupRecords
 from sealcluster.kube.pivot import Handover, Parcel
-from sealcluster.rules.what_ran import as_in_snapshot
+from sealcluster.rules.running_spec import as_in_snapshot
 
 
 def manifest_of(found: BackupRecords, *, rebuild: bool) -> dict[str, Any]:

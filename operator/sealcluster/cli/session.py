@@ -11,13 +11,13 @@ from dataclasses import replace
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster, validate_change
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
+from sealcluster.cli.lost_records import former_cluster
 from sealcluster.cli.state.readonly import NoImages
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.rules.host_removal import ineffective_acknowledgement
-from sealcluster.rules.lost_records import former_cluster
 
 
 def annotated(cluster: SealCluster, annotations: Mapping[str, str]) -> SealCluster:

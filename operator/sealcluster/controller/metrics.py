@@ -16,7 +16,7 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
 from sealcluster.engine import Report
-from sealcluster.rules import etcd_health
+from sealcluster.rules.etcd import health as etcd_health
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
 OBJECT = ("namespace", "name")

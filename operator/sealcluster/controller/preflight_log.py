@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from sealcluster.core.errors import SealError
 from sealcluster.engine import Report
 from sealcluster.kube.management import KubeManagement
-from sealcluster.rules.preflight import Check
+from sealcluster.rules.preflight.checks import Check
 from sealcluster.status.preflight_report import all_checks, dumps, loads
 
 PAUSE = 30.0

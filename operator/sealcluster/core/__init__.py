@@ -1,1 +1,1 @@
-"""Pure decisions: what to do next, from the observations, the spec and the state record. No IO and no clock."""
+"""The values that all layers share, the pure functions on them, and the ports to outside systems. It does no IO and reads no clock."""

@@ -14,11 +14,11 @@ from sealcluster.api import SealClusterSpec
 from sealcluster.api.api_server import AUTHENTICATION, FileType
 from sealcluster.api.conditions import Reason
 from sealcluster.api.registries import Place
-from sealcluster.core import user_yaml
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_FILES
+from sealcluster.readers import user_yaml
 
 _PROBED_PATHS = ("/healthz", "/livez", "/readyz")
 """Kubelets and load balancers request these without credentials."""

@@ -277,7 +277,7 @@ class StateRecord(Record):
     """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Clusters of earlier releases get it when a
     second host is given the role registry."""
     safeguards: bool = False
-    """True if control-plane hosts take a first snapshot at once, and get `rules.safeguards` from commands. Recorded like `hardened`. Other
+    """True if control-plane hosts take a first snapshot at once, and get `rules.etcd.safeguards` from commands. Recorded like `hardened`. Other
     clusters get it with `sealcluster snapshots --schedule`."""
     guards_volumes: bool = False
     """True if `spec.rollout.localVolumes` is Acknowledge by default. Recorded like `hardened`."""

@@ -11,10 +11,10 @@ from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Backups, BackupTarget
-from sealcluster.core.user_text import plain
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.connections import SecretCache
 from sealcluster.engine.ports import Desired
+from sealcluster.readers.user_text import plain
 
 INTERVAL = 30.0
 """Seconds between two observations. A store that does not answer is reported within a minute."""

@@ -10,7 +10,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, DeprecatedApi
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
-from sealcluster.rules.removed_apis import hosts_to_ask
+from sealcluster.rules.rollout.removed_apis import hosts_to_ask
 
 log = logging.getLogger("sealcluster.engine")
 

@@ -36,7 +36,7 @@ from sealcluster.engine.state_store import StateStore, with_accepted
 from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.pull_images import pull_action
 from sealcluster.rules.gates import waits_at_gates
-from sealcluster.rules.what_ran import spec_that_ran
+from sealcluster.rules.running_spec import spec_that_ran
 from sealcluster.status.report import Report, all_problems, make_report
 
 FAST_PASS = 0.1

@@ -12,8 +12,8 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import KEY_FILES, OBSERVED_FILES, observed_files
 from sealcluster.core.ports import PKI
 from sealcluster.core.view import ClusterView
+from sealcluster.engine import keys_of_hosts
 from sealcluster.engine.observer import Observer
-from sealcluster.rules import keys_of_hosts
 from sealcluster.rules.generations import witnesses
 
 log = logging.getLogger("sealcluster.engine")

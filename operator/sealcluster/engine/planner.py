@@ -13,8 +13,8 @@ from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
 from sealcluster.phases.adopt import Adopt
-from sealcluster.rules.after_restore import wait_for_refresh
 from sealcluster.rules.disruption import admit
+from sealcluster.rules.etcd.after_restore import wait_for_refresh
 
 log = logging.getLogger("sealcluster.engine")
 

@@ -8,8 +8,8 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
+from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.phases import Phase
-from sealcluster.rules.deadlocks import cycle_of_waits, describe_cycle
 
 DEADLINE = 600.0
 """Seconds without progress."""

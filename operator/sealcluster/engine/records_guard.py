@@ -19,9 +19,9 @@ from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.key_reader import TIMEOUT, KeyReader
 from sealcluster.engine.observer import Observer
+from sealcluster.engine.take_over import before_import
 from sealcluster.phases import Phase
-from sealcluster.rules import generations, waits, what_ran
-from sealcluster.rules.take_over import before_import
+from sealcluster.rules import generations, running_spec, waits
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -89,9 +89,9 @@ class RecordsGuard:
             return await self._continue(view, newer)
         if not self._keys.complete(view) or (state.from_backup and not can_tell):
             return self._hold(view, Hold(waits.for_connection("a control-plane host to confirm the records")))
-        if what_ran.must_return(view) and not self._store.read_only:
-            return await self._update(what_ran.in_force)
-        return self._hold(view, what_ran.wrong_version(view))
+        if running_spec.must_return(view) and not self._store.read_only:
+            return await self._update(running_spec.in_force)
+        return self._hold(view, running_spec.wrong_version(view))
 
     async def record(self, view: ClusterView, work: Sequence[Action]) -> bool:
         """Begin a generation if the records have changed, and show it. `work`: what is about to change it."""
@@ -100,9 +100,9 @@ class RecordsGuard:
         if view.hold is not None or view.spec.paused or view.deleting or not view.initialized or not witnesses:
             return False
         if state.ran.in_force:
-            if all(action.housekeeping for action in work) and what_ran.may_go_on(view):
+            if all(action.housekeeping for action in work) and running_spec.may_go_on(view):
                 return await self._update(lambda s: replace(s, ran=replace(s.ran, in_force=False)))
-        elif state.ran.spec and what_ran.caught_up(view):
+        elif state.ran.spec and running_spec.caught_up(view):
             return await self._update(lambda s: replace(s, ran=RanRecord()) if s.accepted == state.accepted else s)
         current, parts = state.current_generation, self._parts(view)
         if not current.number and not work:  # a cluster of an earlier release is left alone

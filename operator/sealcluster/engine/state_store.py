@@ -16,7 +16,7 @@ from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientE
 from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
 from sealcluster.rules.application_configs import with_changed_configs
-from sealcluster.rules.what_ran import before_change
+from sealcluster.rules.running_spec import before_change
 
 log = logging.getLogger("sealcluster.engine")
 

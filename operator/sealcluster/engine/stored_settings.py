@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import logging
 
-from sealcluster.core import yaml_reader
 from sealcluster.core.errors import SealError
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.journal_steps import SETTINGS_JOB
 from sealcluster.core.objects import ObjectId, field_at
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.readers import yaml_reader
 from sealcluster.render.kubeadm.documents import LARGEST_DOCUMENTS
-from sealcluster.rules.flag_check import stored_settings, upgrade_is_ahead
+from sealcluster.rules.rollout.flag_check import stored_settings, upgrade_is_ahead
 
 log = logging.getLogger("sealcluster.engine")
 

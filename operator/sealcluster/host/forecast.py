@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from sealcluster.core import yaml_reader
 from sealcluster.core.flags import parse_flags
 from sealcluster.core.look import HIDDEN, Change, Runtime, shown
 from sealcluster.host.services import Service, service, variables_in
 from sealcluster.images.builtin.recipe import load_recipe
+from sealcluster.readers import yaml_reader
 from sealcluster.render.gotemplate.template import render
 
 KUBELET_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"

@@ -6,11 +6,11 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from sealcluster.core import yaml_reader
 from sealcluster.core.images import ImageInfo
 from sealcluster.images.errors import ImageCorrupt, UnsupportedImage
 from sealcluster.images.layers.parts import Content
 from sealcluster.images.manifest import ImageConfig
+from sealcluster.readers import yaml_reader
 
 TYPES = ("rootfs", "patch", "application")
 SCRIPTS = ("check", "init", "clean", "init-cri", "clean-cri", "init-registry", "clean-registry")

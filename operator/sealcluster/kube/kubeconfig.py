@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core import yaml_reader
 from sealcluster.core.errors import TerminalError
+from sealcluster.readers import yaml_reader
 
 MAX_SIZE = 64 << 10
 """Maximum size in bytes. Our kubeconfigs have 8 KiB."""

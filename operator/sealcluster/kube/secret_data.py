@@ -9,10 +9,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core import user_text
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.identity import Identity
 from sealcluster.core.ports import Credentials
+from sealcluster.readers import user_text
 
 CREDENTIAL_KEYS = ("username", "password", "ssh-privatekey", "passphrase", "ssh-certificate", "become-password")
 """The keys of `kubernetes.io/basic-auth` and `kubernetes.io/ssh-auth`, plus three of our own."""

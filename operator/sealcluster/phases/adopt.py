@@ -33,15 +33,15 @@ from sealcluster.phases.steps.conversion import prepare
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
 from sealcluster.rules import waits
-from sealcluster.rules.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare
+from sealcluster.rules.adoption.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 from sealcluster.rules.disruption import max_unavailable
-from sealcluster.rules.etcd_snapshots import SCHEDULED_JOB
-from sealcluster.rules.foreign_cluster import ForeignCluster, refusal
+from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.inventory import current_entry, new_entry
 from sealcluster.rules.names import running_job
 from sealcluster.rules.requests import requested
-from sealcluster.rules.rollout_gate import closed_window, missing_approval
+from sealcluster.rules.rollout.approval import closed_window, missing_approval
 
 ADOPT = ActionType("adopt", "adopt the running cluster", Stops.NOTHING)
 ADD = ActionType("add", "adopt the host", Stops.NOTHING)

@@ -38,11 +38,11 @@ from sealcluster.rules.application_configs import NO_CONFIGS, configs_digest, co
 from sealcluster.rules.applications import installs_tool, sealos_call
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.environment import application_env, host_env
-from sealcluster.rules.etcd_restore import before_restore
+from sealcluster.rules.etcd.restore import before_restore
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
-from sealcluster.rules.preflight import CLUSTER, preflight
-from sealcluster.rules.preflight_packages import being_prepared
+from sealcluster.rules.preflight.checks import CLUSTER, preflight
+from sealcluster.rules.preflight.packages import being_prepared
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
 

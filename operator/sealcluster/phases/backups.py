@@ -14,11 +14,11 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops,
 from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.backups import NextBackup, next_backup, outdated_backups
-from sealcluster.rules.etcd_snapshots import TAKE, after_new_keys, unsaved_keys
+from sealcluster.rules.etcd.backups import NextBackup, next_backup, outdated_backups
+from sealcluster.rules.etcd.snapshots import TAKE, after_new_keys, unsaved_keys
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
-from sealcluster.rules.what_ran import spec_of_snapshot
+from sealcluster.rules.running_spec import spec_of_snapshot
 
 SAVE = ActionType("save", "store the snapshot of {subject} as a backup", Stops.NOTHING)
 DELETE = ActionType("delete", "delete old backups", Stops.NOTHING)

@@ -11,7 +11,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.encryption import missing_keys, restore_keys
 from sealcluster.rules.kubeadm_inputs import certificate_policy
-from sealcluster.rules.preflight import blockers, preflight
+from sealcluster.rules.preflight.checks import blockers, preflight
 
 CREATE = ActionType("create", "create the certificate authorities", Stops.NOTHING)
 

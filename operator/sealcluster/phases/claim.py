@@ -16,7 +16,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import reserved_ports
 from sealcluster.rules.firewall import before_new_hosts
 from sealcluster.rules.inventory import current_entry, new_entry, with_entry
-from sealcluster.rules.preflight import excluded, preflight
+from sealcluster.rules.preflight.checks import excluded, preflight
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
 UPDATE = ActionType("update", "update its record", Stops.NOTHING)

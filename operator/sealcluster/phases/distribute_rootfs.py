@@ -41,7 +41,7 @@ from sealcluster.rules.distribute_rootfs import (
 from sealcluster.rules.environment import registry_user
 from sealcluster.rules.firewall import after_opening
 from sealcluster.rules.kubernetes_versions import kubeadm_parts, next_intermediate
-from sealcluster.rules.rollout_turns import next_in_line
+from sealcluster.rules.rollout.update_queue import next_in_line
 from sealcluster.rules.rootfs_files import rootfs_files
 
 SEND = ActionType("send", "send the root file system", Stops.NOTHING)

@@ -32,7 +32,7 @@ from sealcluster.rules.drift_repair import (
     restorable_manifests,
     stopped_units,
 )
-from sealcluster.rules.etcd_restore import left_stopped
+from sealcluster.rules.etcd.restore import left_stopped
 from sealcluster.rules.rootfs_files import files_digest
 
 START = ActionType("start-units", "start units", Stops.NOTHING)

@@ -5,7 +5,7 @@ A restore is a transaction:
 1. Prepare. Every host checks what it needs, and the host with the snapshot builds the new data beside the old ones.
 2. Stop all API servers and etcd members. Up to here, a restore is aborted if the request is removed.
 3. Replace the data. They become a new etcd cluster with one member, and the other hosts join it one at a time.
-4. Write again what SealCluster keeps in etcd (`rules.after_restore`). Other phases work again meanwhile.
+4. Write again what SealCluster keeps in etcd (`rules.etcd.after_restore`). Other phases work again meanwhile.
 
 The state record names the restore, and hosts keep what was done in their journals. So it survives a crash.
 
@@ -52,8 +52,8 @@ from sealcluster.phases.steps.after_restore import (
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
-from sealcluster.rules.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
-from sealcluster.rules.etcd_restore import (
+from sealcluster.rules.etcd.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
+from sealcluster.rules.etcd.restore import (
     ETCD_RESTORE,
     PREPARE_JOB,
     RESTORE_JOB,
@@ -72,11 +72,7 @@ from sealcluster.rules.etcd_restore import (
     source_of,
     taken_back,
 )
-from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
-from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
-from sealcluster.rules.node_addresses import at_rest, cannot_stay
-from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
-from sealcluster.rules.restore_checks import (
+from sealcluster.rules.etcd.restore_checks import (
     earlier_version,
     lost_in_restore,
     lost_quorum,
@@ -86,6 +82,10 @@ from sealcluster.rules.restore_checks import (
     second_cluster,
     source_given_up,
 )
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
+from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.node_addresses import at_rest, cannot_stay
+from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
 
 BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
 PREPARE = ActionType("prepare", "prepare the restore", Stops.NOTHING)

@@ -1,7 +1,7 @@
 """Snapshots of etcd. Every control-plane host takes its own, so that a dead machine costs none of the others.
 
 Ready waits for a host's first one. All others are housekeeping: they never change Ready, and begin at their time, not when an operator starts.
-Hosts take turns, because a snapshot keeps etcd's disk busy. Between commands, a timer on each host takes them (`rules.safeguards`).
+Hosts take turns, because a snapshot keeps etcd's disk busy. Between commands, a timer on each host takes them (`rules.etcd.safeguards`).
 """
 
 from __future__ import annotations
@@ -19,8 +19,9 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
-from sealcluster.rules.etcd_restore import parse_request, snapshot_of
-from sealcluster.rules.etcd_snapshots import (
+from sealcluster.rules.etcd.restore import parse_request, snapshot_of
+from sealcluster.rules.etcd.safeguards import REMOVAL, SAFEGUARDS_JOB, lacking, must_remove, safeguards_job
+from sealcluster.rules.etcd.snapshots import (
     BEFORE_UPDATE_JOB,
     KEYS_JOB,
     REQUESTED_JOB,
@@ -40,7 +41,6 @@ from sealcluster.rules.etcd_snapshots import (
 )
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 from sealcluster.rules.requests import requested
-from sealcluster.rules.safeguards import REMOVAL, SAFEGUARDS_JOB, lacking, must_remove, safeguards_job
 
 TIMEOUT = 3600.0
 SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and copy the records", Stops.NOTHING)

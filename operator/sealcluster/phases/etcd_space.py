@@ -19,9 +19,9 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.disruption import backing_off, reason_not_to_disrupt
-from sealcluster.rules.etcd_health import CORRUPT, FULL, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
-from sealcluster.rules.etcd_snapshots import QUIET
-from sealcluster.rules.rollout_gate import closed_window
+from sealcluster.rules.etcd.health import CORRUPT, FULL, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
+from sealcluster.rules.etcd.snapshots import QUIET
+from sealcluster.rules.rollout.approval import closed_window
 
 DEFRAGMENT = ActionType("defragment", "defragment etcd", Stops.ETCD)
 MAKE_ROOM = ActionType("make-room", "compact and defragment etcd", Stops.ETCD)

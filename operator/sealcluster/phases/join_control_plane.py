@@ -18,11 +18,11 @@ from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.encryption import lacks_foreign_keys
-from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
+from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import ETCD_JOB, PATIENCE, REMOVE_MEMBER, dead_members, give_up, member_of
 from sealcluster.rules.join import must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS, REACHABLE_API_SERVER, running_job
-from sealcluster.rules.preflight import closed_ports
+from sealcluster.rules.preflight.checks import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
 JOIN = ActionType("join", "join the control plane", Stops.NOTHING, changes_members=True)

@@ -18,7 +18,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.rules import waits
-from sealcluster.rules.conversion import prepared
+from sealcluster.rules.adoption.conversion import prepared
 from sealcluster.rules.load_balancer import (
     EXTERNAL,
     balancer,

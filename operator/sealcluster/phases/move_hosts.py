@@ -25,8 +25,8 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.rules import waits
-from sealcluster.rules.etcd_health import NOSPACE, alarms
-from sealcluster.rules.etcd_restore import ETCD_RESTORE, members
+from sealcluster.rules.etcd.health import NOSPACE, alarms
+from sealcluster.rules.etcd.restore import ETCD_RESTORE, members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job

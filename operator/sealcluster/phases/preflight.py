@@ -1,4 +1,4 @@
-"""Preflight: report the failed checks of `rules.preflight`. A host that fails is left out; the others go on.
+"""Preflight: report the failed checks of `rules.preflight.checks`. A host that fails is left out; the others go on.
 
 On request, it installs the packages that the checks name.
 """
@@ -10,9 +10,9 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.check import Check
-from sealcluster.rules.preflight import CLUSTER, checks_of, excluded, preflight
-from sealcluster.rules.preflight_packages import being_prepared, installations
+from sealcluster.rules.preflight.checks import CLUSTER, checks_of, excluded, preflight
+from sealcluster.rules.preflight.packages import being_prepared, installations
+from sealcluster.rules.preflight.report_line import Check
 
 INSTALL = ActionType("install-packages", "install {subject}", Stops.NOTHING)
 ASK = ActionType("ask", "check what the images need", Stops.NOTHING)

@@ -31,7 +31,7 @@ from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
 from sealcluster.phases.steps.lost_host import await_freed
 from sealcluster.rules import waits
 from sealcluster.rules.disruption import cordoned, max_unavailable, reason_not_to_drain, set_aside, unavailable_hosts
-from sealcluster.rules.etcd_lock import unreachable_holder, waiting_for_holder
+from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
     CLEAN_JOB,
     ETCD_JOBS,

@@ -32,15 +32,15 @@ from sealcluster.phases.steps.configure import configure
 from sealcluster.phases.steps.conversion import convert, prepare
 from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
-from sealcluster.rules import flag_check, waits
+from sealcluster.rules import waits
 from sealcluster.rules.add_on_checks import obstacles_to_upgrade
+from sealcluster.rules.adoption.conversion import needs_preparation
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
-from sealcluster.rules.conversion import needs_preparation
 from sealcluster.rules.disruption import cordoned, third_member
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
-from sealcluster.rules.etcd_versions import missing_patches, needed_patch
+from sealcluster.rules.etcd.versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import patches
 from sealcluster.rules.kubernetes_versions import (
@@ -53,12 +53,13 @@ from sealcluster.rules.kubernetes_versions import (
 )
 from sealcluster.rules.local_volumes import keeps_its_pods
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
-from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
-from sealcluster.rules.preflight import MIN_FREE_MIB, check_cgroups
+from sealcluster.rules.preflight.checks import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
-from sealcluster.rules.rollout_estimate import estimate
-from sealcluster.rules.rollout_gate import missing_restore, plan_digest
-from sealcluster.rules.rollout_progress import (
+from sealcluster.rules.rollout import flag_check
+from sealcluster.rules.rollout.approval import missing_restore, plan_digest
+from sealcluster.rules.rollout.estimate import estimate
+from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
+from sealcluster.rules.rollout.progress import (
     begins_with_drain,
     needs_drain,
     needs_settings,
@@ -67,9 +68,9 @@ from sealcluster.rules.rollout_progress import (
     update_begun,
     waits_for_update,
 )
-from sealcluster.rules.rollout_record import with_updates_recorded
-from sealcluster.rules.rollout_turns import RECONNECT_JOB, Turns, reason_not_to_update, reason_to_await_registry, update_order
-from sealcluster.rules.what_ran import must_return
+from sealcluster.rules.rollout.record import with_updates_recorded
+from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, Turns, reason_not_to_update, reason_to_await_registry, update_order
+from sealcluster.rules.running_spec import must_return
 
 CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)

@@ -8,7 +8,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import waits
-from sealcluster.rules.conversion import reset_refused, undo_refused
+from sealcluster.rules.adoption.conversion import reset_refused, undo_refused
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, lost, not_clean, ours, out_of_reach
 from sealcluster.rules.local_volumes import data_in_the_way
 from sealcluster.rules.names import running_job

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core import yaml_reader
 from sealcluster.core.errors import TerminalError
+from sealcluster.readers import yaml_reader
 from sealcluster.render.yaml_writer import dump
 
 _LARGEST = 64 << 10

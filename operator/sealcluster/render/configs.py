@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 import yaml
 
-from sealcluster.core import yaml_reader
+from sealcluster.readers import yaml_reader
 
 MAX_DATA = 256 << 10
 """Maximum length, in characters, of a change's data."""

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from sealcluster.api.scalars import is_ipv4
-from sealcluster.core import yaml_reader
 from sealcluster.core.flags import Flags, parse_flags
 from sealcluster.core.look import COMPONENTS, Look
+from sealcluster.readers import yaml_reader
 from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments

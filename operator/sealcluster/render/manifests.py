@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core import yaml_reader
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.objects import DEFINITION, WORKLOADS, Object, ObjectId, field_at
+from sealcluster.readers import yaml_reader
 
 MAX_SIZE = 32 << 20
 """Expanded size of one file. The definitions of some operators have megabytes."""

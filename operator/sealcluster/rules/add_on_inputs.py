@@ -10,7 +10,6 @@ from typing import Any
 from sealcluster.api import ClusterImage
 from sealcluster.api.built_in import ADD_ONS, add_on_name
 from sealcluster.api.conditions import Reason
-from sealcluster.core import yaml_reader
 from sealcluster.core.add_ons import KUSTOMIZATION, NAMESPACE, Chart, charts_in
 from sealcluster.core.builtin import is_chart
 from sealcluster.core.digest import digest, digest_items
@@ -19,6 +18,7 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import File
 from sealcluster.core.view import ClusterView
+from sealcluster.readers import yaml_reader
 from sealcluster.render.cache import SizedCache
 from sealcluster.render.manifests import merged
 from sealcluster.rules.environment import add_on_env

@@ -24,7 +24,7 @@ from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_J
 from sealcluster.rules.gates import reason_to_await_gates
 from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import running_job
-from sealcluster.rules.operating_system import REBOOT_JOB, TASK_JOB, rebooting
+from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (
     *(ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),

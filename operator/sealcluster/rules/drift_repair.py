@@ -13,7 +13,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import outdated_encryption
-from sealcluster.rules.etcd_restore import must_resume
+from sealcluster.rules.etcd.restore import must_resume
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 from sealcluster.rules.names import digest_of
 from sealcluster.rules.rootfs_files import rootfs_files

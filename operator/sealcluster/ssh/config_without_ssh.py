@@ -13,7 +13,7 @@ from typing import Any
 
 from asyncssh.config import SSHClientConfig
 
-from sealcluster.core import user_text
+from sealcluster.readers import user_text
 from sealcluster.ssh.user_config import Values, unreadable
 
 _SETTINGS = ("Hostname", "User", "Port", "IdentityFile", "CertificateFile", "IdentitiesOnly", "IdentityAgent", "ProxyJump", "ProxyCommand")

@@ -11,8 +11,8 @@ from typing import Any
 
 import asyncssh
 
-from sealcluster.core import user_text
 from sealcluster.core.ports import Credentials
+from sealcluster.readers import user_text
 
 log = logging.getLogger(__name__)
 

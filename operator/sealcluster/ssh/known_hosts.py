@@ -10,7 +10,7 @@ import unicodedata
 
 import asyncssh
 
-from sealcluster.core import user_text
+from sealcluster.readers import user_text
 
 Keys = tuple[asyncssh.SSHKey, ...]
 _ANY_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43

@@ -14,10 +14,10 @@ from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.rules.add_ons import Verdict, judge_add_on
-from sealcluster.rules.flag_check import unchecked_flags
 from sealcluster.rules.local_volumes import volume_warnings
 from sealcluster.rules.lost_claims import lost_claims
-from sealcluster.rules.removed_apis import removed_apis
+from sealcluster.rules.rollout.flag_check import unchecked_flags
+from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.status.conditions import shorten
 
 

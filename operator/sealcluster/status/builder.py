@@ -37,9 +37,9 @@ from sealcluster.phases import Phase
 from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
-from sealcluster.rules.clusterfile import clusterfile
-from sealcluster.rules.rollout_gate import plan_digest
+from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.add_ons import status_warnings
+from sealcluster.status.clusterfile import clusterfile
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
 from sealcluster.status.newer_recipes import newer_recipes

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.preflight import Check, preflight
+from sealcluster.rules.preflight.checks import Check, preflight
 from sealcluster.status.conditions import shorten
 
 MAX_BYTES = 400_000

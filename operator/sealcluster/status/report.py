@@ -21,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
-from sealcluster.rules.etcd_health import NOSPACE, alarms, member_differences, space_warning
+from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 

@@ -15,7 +15,7 @@ from sealcluster.core.authorities import rotating
 from sealcluster.core.requests import REQUESTS, latest, refusal_of
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.certificates import hosts_with_old_authorities
-from sealcluster.rules.etcd_snapshots import open_request
+from sealcluster.rules.etcd.snapshots import open_request
 from sealcluster.rules.requests import requested
 from sealcluster.status.conditions import shorten
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sealcluster.rules.preflight import CLUSTER, Check
+from sealcluster.rules.preflight.checks import CLUSTER, Check
 from sealcluster.ui.rendering import STATIC, render
 
 MAX_OPEN_HOSTS = 40

@@ -9,8 +9,8 @@ import pytest
 from sealcluster.core.ops import MoveHost, PrepareConversion, PrepareRestore, RunScript
 from sealcluster.host.services import service
 from sealcluster.images.builtin.recipe import load_recipe
-from sealcluster.rules.differences import Outcome
-from sealcluster.rules.foreign_cluster import ForeignCluster
+from sealcluster.rules.adoption.differences import Outcome
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 from sshkit.foreign_hosts import CONTAINERD, DEFAULTS, DROP_IN, FLAGS, HOSTS, UNITS, USUAL, ForeignHost
 from sshkit.ops import do, done, tree
 from unit.phases.test_foreign_cluster import cluster, pod

@@ -14,9 +14,9 @@ from sealab.gobuild import binaries
 from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ops import SetSafeguards, SnapshotSchedule, TakeSnapshot
 from sealcluster.core.ports import FactsQuery
-from sealcluster.rules.etcd_restore import PREPARE_JOB, RESTORE_JOB, STOP_JOB
-from sealcluster.rules.etcd_snapshots import BEFORE_UPDATE_JOB, TIMER_JOB
-from sealcluster.rules.safeguards import SAFEGUARDS_JOB
+from sealcluster.rules.etcd.restore import PREPARE_JOB, RESTORE_JOB, STOP_JOB
+from sealcluster.rules.etcd.safeguards import SAFEGUARDS_JOB
+from sealcluster.rules.etcd.snapshots import BEFORE_UPDATE_JOB, TIMER_JOB
 from sshkit.ops import do, done
 from sshkit.sandbox import small_disk, wait_for
 

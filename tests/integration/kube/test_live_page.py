@@ -20,7 +20,7 @@ from labkit.live_page import self_signed
 from labkit.manifests import manifest
 from labkit.operator_process import Operator, free_port
 from sealab.plane import Plane
-from sealcluster.rules.preflight import Check
+from sealcluster.rules.preflight.checks import Check
 from sealcluster.status.preflight_report import dumps
 
 SPEC = {

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from sealcluster.pki.encryption import with_key
-from sealcluster.rules.clusterfile import clusterfile
+from sealcluster.status.clusterfile import clusterfile
 from simulator import clock, invariants, scenarios, specs
 from simulator.release_records import restore
 from simulator.simulation import Simulation

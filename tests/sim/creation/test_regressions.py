@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from sealcluster.rules import etcd_lock
+from sealcluster.rules.etcd import lock as etcd_lock
 from sim.simulate import job_runs
 from simulator import clock, invariants, scenarios, specs
 from simulator.simulation import Simulation

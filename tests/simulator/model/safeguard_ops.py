@@ -7,7 +7,7 @@ import asyncio
 from sealcluster.core.facts import JournalEntry
 from sealcluster.core.ops import Job, JobResult, SetSafeguards, SnapshotSchedule, TakeSnapshot
 from sealcluster.core.paths import RECORDS_COPY, SNAPSHOT_TIMER
-from sealcluster.rules.etcd_snapshots import TIMER_JOB
+from sealcluster.rules.etcd.snapshots import TIMER_JOB
 from simulator.model import etcd_ops
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.jobs import JobRun

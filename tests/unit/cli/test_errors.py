@@ -13,7 +13,7 @@ from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.state import cluster_lock
 from sealcluster.images.registry import transport
 from sealcluster.rules.host_removal import give_up
-from sealcluster.rules.rollout_gate import missing_approval
+from sealcluster.rules.rollout.approval import missing_approval
 from simulator.model.images import CNI, ROOTFS
 from unit.core.views import running_view, spec, view
 

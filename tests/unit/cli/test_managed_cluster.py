@@ -11,7 +11,7 @@ from sealcluster.cli.main import app
 from sealcluster.cli.management_plane.managed_cluster import selected_namespace
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.core.errors import TerminalError
-from sealcluster.rules.preflight import Check
+from sealcluster.rules.preflight.checks import Check
 from sealcluster.status.preflight_report import dumps
 from simulator.model.images import CNI, ROOTFS
 

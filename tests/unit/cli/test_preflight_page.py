@@ -4,7 +4,7 @@ from html.parser import HTMLParser
 
 import pytest
 
-from sealcluster.rules.preflight import CLUSTER, WARNING, Check
+from sealcluster.rules.preflight.checks import CLUSTER, WARNING, Check
 from sealcluster.ui.preflight_page import MAX_OPEN_HOSTS, page
 
 NASTY = [

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from sealcluster.core.user_text import MAX_BYTES
+from sealcluster.readers.user_text import MAX_BYTES
 
 PROGRAM = "from sealcluster.cli.start import main; main()"
 REPORT = "import atexit, sys; atexit.register(lambda: print({}, file=sys.stderr)); "

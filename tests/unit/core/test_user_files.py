@@ -4,7 +4,7 @@ import io
 
 import pytest
 
-from sealcluster.core import user_text, user_yaml
+from sealcluster.readers import user_text, user_yaml
 
 TEXT = "name: é\nkey: value\n"
 ALIASES = "a0: &a0 [x,x,x,x,x,x,x,x,x]\n" + "".join(f"a{n}: &a{n} [{f'*a{n - 1},' * 9}]\n" for n in range(1, 10))

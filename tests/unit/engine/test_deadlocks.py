@@ -8,8 +8,8 @@ import pytest
 
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.waits import OWN_HOST, Awaited, Kind, for_connection, for_health, for_person, for_step
+from sealcluster.engine.deadlocks import cycle_of_waits
 from sealcluster.engine.progress_deadline import DEADLINE, ProgressDeadline
-from sealcluster.rules.deadlocks import cycle_of_waits
 from unit.core.views import spec, view
 
 DO = ActionType("do", "do it", Stops.NOTHING)

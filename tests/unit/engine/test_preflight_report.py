@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.rules.preflight import Check
+from sealcluster.rules.preflight.checks import Check
 from sealcluster.status.preflight_report import MAX_BYTES, MAX_FIELD, all_checks, dumps, loads
 from unit.core.views import spec, view
 

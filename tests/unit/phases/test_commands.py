@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from sealcluster.core.images import ImageInfo
-from sealcluster.rules import commands
-from sealcluster.rules.preflight import preflight
+from sealcluster.rules.preflight import commands
+from sealcluster.rules.preflight.checks import preflight
 from unit.core.views import facts, host, spec, view
 
 SPEC = spec(1, 0)

@@ -9,7 +9,7 @@ from sealcluster.core.errors import JobFailed, TerminalError, TransientError
 from sealcluster.core.state import StateRecord
 from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.steps.etcd_lock import etcd_lock
-from sealcluster.rules.etcd_lock import EXPIRY, unreachable_holder, waiting_for_holder
+from sealcluster.rules.etcd.lock import EXPIRY, unreachable_holder, waiting_for_holder
 from unit.core.views import running_view
 
 

@@ -17,8 +17,8 @@ from sealcluster.host.forecast import CONTAINERD, Forecast
 from sealcluster.host.look import parse_look
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments
-from sealcluster.rules.differences import Outcome, Target
-from sealcluster.rules.foreign_cluster import ForeignCluster
+from sealcluster.rules.adoption.differences import Outcome, Target
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 from unit.core.views import spec
 
 STORED = {

@@ -6,7 +6,7 @@ import pytest
 
 from sealcluster.core.facts import Owner
 from sealcluster.host import linux
-from sealcluster.rules.preflight import preflight
+from sealcluster.rules.preflight.checks import preflight
 from simulator.model import catalog
 from unit.core.views import CLUSTER_ID, facts, host, spec, view
 

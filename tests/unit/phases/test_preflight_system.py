@@ -16,9 +16,9 @@ from sealcluster.host import linux
 from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.phases.preflight import ASK, INSTALL, Preflight
 from sealcluster.pki.authority import BACKDATE
-from sealcluster.rules.preflight import MAX_BEHIND_SIGNER, preflight
-from sealcluster.rules.preflight_disk import threshold_mib
-from sealcluster.rules.preflight_packages import installations
+from sealcluster.rules.preflight.checks import MAX_BEHIND_SIGNER, preflight
+from sealcluster.rules.preflight.disk import threshold_mib
+from sealcluster.rules.preflight.packages import installations
 from unit.core.views import host, running_view, spec, view
 
 ROCKY = {"distribution": ("rocky", "rhel"), "kernel": "6.12.0-55.el10.x86_64"}

@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from sealcluster.rules.rollout_gate import closed_window
+from sealcluster.rules.rollout.approval import closed_window
 from unit.core.views import spec, view
 
 SATURDAYS = {"schedule": "0 22 * * sat", "duration": "6h", "timeZone": "Europe/Berlin"}

@@ -8,12 +8,12 @@ import pytest
 from sealcluster.core.authorities import without_former
 from sealcluster.core.key_files import ENCRYPTION_FILE
 from sealcluster.core.ports import PKI
+from sealcluster.engine.keys_of_hosts import unknown_keys, with_keys_of_hosts
 from sealcluster.pki.authority import is_successor
 from sealcluster.pki.bundle import add_successors, create_pki
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, new_encryption, new_key, with_key
 from sealcluster.pki.keys import KeyAlgorithm
 from sealcluster.rules.certificates import authority_files
-from sealcluster.rules.keys_of_hosts import unknown_keys, with_keys_of_hosts
 
 NOW, YEAR = datetime(2030, 1, 1, tzinfo=UTC), timedelta(days=365)
 

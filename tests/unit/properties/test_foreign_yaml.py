@@ -5,10 +5,10 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sealcluster.core import yaml_reader
 from sealcluster.core.errors import TerminalError
 from sealcluster.images.cluster_image import complete, describe
 from sealcluster.images.manifest import ImageConfig
+from sealcluster.readers import yaml_reader
 from sealcluster.render.clusterfile.parser import parse_clusterfile
 from sealcluster.render.configs import ConfigChange, ConfigError, apply_config
 from sealcluster.render.kubeadm.documents import parse_documents

@@ -35,7 +35,7 @@ def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
                 )
         if host.node_ipv6 and not spec.network.dual_stack:
             yield FieldError(f"{path}.nodeIPv6", "needs dual stack: set spec.network.podSubnetIPv6 and serviceSubnetIPv6, or remove it")
-        if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see rules/preflight.py
+        if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see rules/preflight/checks.py
             yield FieldError(f"{path}.name", f"must have at most {MAX_NAME_IN_CERTIFICATE} characters, because certificates contain it")
         yield from env_errors(host.env, f"{path}.env")
         yield from _label_errors(host, path)

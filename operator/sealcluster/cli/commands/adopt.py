@@ -24,7 +24,7 @@ from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.core.look import ForeignNode, Look, Runtime
-from sealcluster.rules.foreign_cluster import ForeignCluster
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
 
 def adopt(

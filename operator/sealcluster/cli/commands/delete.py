@@ -16,7 +16,7 @@ from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.core.errors import TerminalError
-from sealcluster.rules.conversion import reset_refused, undo_refused
+from sealcluster.rules.adoption.conversion import reset_refused, undo_refused
 
 
 def delete(

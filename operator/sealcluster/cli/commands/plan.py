@@ -21,7 +21,7 @@ from sealcluster.cli.options import (
     RegistryOptions,
 )
 from sealcluster.cli.output import differences, plan_table
-from sealcluster.rules.differences import Outcome
+from sealcluster.rules.adoption.differences import Outcome
 
 
 def plan(

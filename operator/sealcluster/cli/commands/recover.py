@@ -13,9 +13,9 @@ from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.manifests import usable
+from sealcluster.cli.lost_records import refusal
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions
 from sealcluster.core.errors import TerminalError
-from sealcluster.rules.lost_records import refusal
 from sealcluster.status.conditions import moment, timestamp
 
 

@@ -21,7 +21,7 @@ from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.etcd_restore import EtcdRestore
-from sealcluster.rules.etcd_restore import OWN_DATA, can_abort, parse_request
+from sealcluster.rules.etcd.restore import OWN_DATA, can_abort, parse_request
 from sealcluster.rules.host_removal import out_of_reach
 from sealcluster.status.builder import status_of
 from sealcluster.status.conditions import moment, timestamp

@@ -12,11 +12,11 @@ from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_repository
 from sealcluster.cli.input.pod_network import is_built_in_root
-from sealcluster.core import user_yaml
 from sealcluster.core.builtin import CILIUM, DEFAULT_NETWORK, newest_release
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.objects import field_at
+from sealcluster.readers import user_yaml
 from sealcluster.render.manifests import merged
 from sealcluster.rules.add_on_checks import release_for
 

@@ -8,8 +8,8 @@ import typer
 
 from sealcluster.cli.errors import print_message
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.preflight import preflight
-from sealcluster.rules.preflight_packages import installations
+from sealcluster.rules.preflight.checks import preflight
+from sealcluster.rules.preflight.packages import installations
 
 
 def at_terminal() -> bool:

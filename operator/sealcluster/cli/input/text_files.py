@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import Reason
-from sealcluster.core import user_text, user_yaml
 from sealcluster.core.errors import TerminalError
+from sealcluster.readers import user_text, user_yaml
 
 
 def display_name(path: Path) -> str:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from sealcluster.rules.differences import Difference, Outcome
-from sealcluster.rules.foreign_cluster import some
+from sealcluster.rules.adoption.differences import Difference, Outcome
+from sealcluster.rules.adoption.foreign_cluster import some
 
 
 def lines(differences: Sequence[Difference]) -> list[str]:

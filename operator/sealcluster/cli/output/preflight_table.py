@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from sealcluster.cli.output.columns import table
-from sealcluster.rules.preflight import CLUSTER, Check
+from sealcluster.rules.preflight.checks import CLUSTER, Check
 
 
 def lines(results: list[Check], rewrite: Callable[[str], str] = str) -> list[str]:

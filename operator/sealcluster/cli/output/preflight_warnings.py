@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.check import Check
-from sealcluster.rules.preflight import preflight
+from sealcluster.rules.preflight.checks import preflight
+from sealcluster.rules.preflight.report_line import Check
 
 NAMED_HOSTS = 5
 

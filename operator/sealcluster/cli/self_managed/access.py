@@ -20,6 +20,7 @@ from sealcluster.api import (
     parse,
 )
 from sealcluster.api.conditions import Reason
+from sealcluster.cli import lost_records
 from sealcluster.cli.context import Context
 from sealcluster.cli.environment import Connections
 from sealcluster.cli.errors import print_message
@@ -41,7 +42,6 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pivot import resource_of
 from sealcluster.kube.resources import SEALCLUSTERS
-from sealcluster.rules import lost_records
 
 log = logging.getLogger("sealcluster.cli")
 

@@ -13,7 +13,6 @@ from pathlib import Path
 from urllib.parse import urljoin
 
 from sealcluster.api.network import Registry
-from sealcluster.core import yaml_reader
 from sealcluster.core.add_ons import ADD_ON, SUPPORTED_KUBERNETES, Chart
 from sealcluster.core.builtin import BUILT_FROM, UNPACKED, ChartScan, Input, Origin, built_from
 from sealcluster.core.digest import digest
@@ -28,6 +27,7 @@ from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt, ImageNotFound, InvalidReference, TooLarge
 from sealcluster.images.manifest import Descriptor, load_json
 from sealcluster.images.store import records
+from sealcluster.readers import yaml_reader
 from sealcluster.render.part_files import tar_files
 
 _REF = re.compile(r"chart:((?:https?|oci)://[-a-zA-Z0-9._:/~]+)/([-a-zA-Z0-9._]+):([-a-zA-Z0-9.+]+)")

@@ -10,7 +10,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.api.network import Endpoint, Network, Registry
-from sealcluster.core import user_text
 from sealcluster.core.add_ons import ADD_ON, KUSTOMIZATION, Chart, charts_in, is_manifest
 from sealcluster.core.builtin import BUILT_FROM, built_from
 from sealcluster.core.images import ImageInfo
@@ -25,6 +24,7 @@ from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.cluster_image import label
 from sealcluster.images.errors import InvalidReference
 from sealcluster.images.layers.parts import TEMPLATE_SUFFIX
+from sealcluster.readers import user_text
 from sealcluster.render.gotemplate.budget import TemplateError
 from sealcluster.render.gotemplate.template import render
 

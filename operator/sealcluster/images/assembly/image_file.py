@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from pathlib import Path
 
-from sealcluster.core import user_text, user_yaml
 from sealcluster.images.errors import InvalidReference
+from sealcluster.readers import user_text, user_yaml
 
 NAME = "image.yaml"
 

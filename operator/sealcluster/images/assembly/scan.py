@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 
-from sealcluster.core import yaml_reader
 from sealcluster.core.objects import DEFINITION, field_at
 from sealcluster.images.assembly.containers import container_reference
 from sealcluster.images.errors import InvalidReference
+from sealcluster.readers import yaml_reader
 
 _CONTAINER_LISTS = ("containers", "initContainers", "ephemeralContainers")
 _MAX_SIZE = 64 << 20  # the definitions of some custom resources have megabytes

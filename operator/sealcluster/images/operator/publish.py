@@ -9,7 +9,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from sealcluster.api.built_in import OPERATOR
-from sealcluster.core import yaml_reader
 from sealcluster.core.builtin import Origin
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress
@@ -24,6 +23,7 @@ from sealcluster.images.operator.chart import packed, with_image
 from sealcluster.images.reference import RegistryReference, parse_reference
 from sealcluster.images.service import ImageService
 from sealcluster.images.store.content import ContentStore
+from sealcluster.readers import yaml_reader
 from sealcluster.render.part_files import tar_files
 
 CHARTS = f"charts/{OPERATOR}"

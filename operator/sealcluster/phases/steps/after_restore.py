@@ -1,4 +1,4 @@
-"""Write again what a restore of etcd has taken back (`rules.after_restore`)."""
+"""Write again what a restore of etcd has taken back (`rules.etcd.after_restore`)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
-from sealcluster.rules.after_restore import Refresh, former_nodes, host_pods_digest
+from sealcluster.rules.etcd.after_restore import Refresh, former_nodes, host_pods_digest
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.kubernetes_versions import kubeadm_parts
 

@@ -8,8 +8,8 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.rules.conversion import host_obstacles, needs_preparation, prepare_job, still_foreign
-from sealcluster.rules.foreign_cluster import ForeignCluster, refusal
+from sealcluster.rules.adoption.conversion import host_obstacles, needs_preparation, prepare_job, still_foreign
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 
 
 async def prepare(context: Context, view: ClusterView, host: HostView) -> None:

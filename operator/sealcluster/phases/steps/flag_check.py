@@ -13,7 +13,7 @@ from sealcluster.core.state import FlagCheck
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.distribute_rootfs import next_rootfs, preparation_job
-from sealcluster.rules.flag_check import CHECK_JOB, check_digest, questions
+from sealcluster.rules.rollout.flag_check import CHECK_JOB, check_digest, questions
 
 
 async def check_flags(context: Context, view: ClusterView, host: HostView) -> None:

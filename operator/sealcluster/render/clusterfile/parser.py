@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sealcluster.core import user_yaml
+from sealcluster.readers import user_yaml
 from sealcluster.render.clusterfile.configs import convert_config
 from sealcluster.render.clusterfile.differences import reduce_documents
 from sealcluster.render.clusterfile.hosts import RequiredSecret, convert_hosts, convert_ssh, environment

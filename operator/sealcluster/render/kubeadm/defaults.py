@@ -18,7 +18,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from sealcluster.core import yaml_reader
+from sealcluster.readers import yaml_reader
 from sealcluster.render.kubeadm.inputs import ClusterInputs
 from sealcluster.render.kubeadm.merge import union
 from sealcluster.render.yaml_writer import dump

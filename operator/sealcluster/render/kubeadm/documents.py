@@ -10,7 +10,7 @@ import base64
 from dataclasses import dataclass
 from typing import Any
 
-from sealcluster.core import yaml_reader
+from sealcluster.readers import yaml_reader
 from sealcluster.render.kubeadm.components import (
     KUBE_PROXY_API,
     KUBELET_API,

@@ -12,11 +12,11 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
-from sealcluster.rules.check import ERROR, WARNING, Check
-from sealcluster.rules.commands import how_to_install
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
 from sealcluster.rules.load_balancer import HAPROXY, balancer
+from sealcluster.rules.preflight.commands import how_to_install
+from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
 
 FEWER_TOOLS_SINCE = 32
 """Kubernetes minor from which kubeadm asks for other commands."""

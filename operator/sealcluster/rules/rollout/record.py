@@ -9,7 +9,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.init_control_plane import rootfs_digests
 from sealcluster.rules.kubernetes_versions import reached_version
-from sealcluster.rules.rollout_progress import update_begun, waits_for_update
+from sealcluster.rules.rollout.progress import update_begun, waits_for_update
 
 
 def with_updates_recorded(view: ClusterView, state: StateRecord) -> StateRecord:

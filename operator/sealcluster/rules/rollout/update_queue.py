@@ -11,9 +11,9 @@ from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.plan import Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
-from sealcluster.rules import flag_check, waits
+from sealcluster.rules import waits
+from sealcluster.rules.adoption.conversion import ready_for_conversion
 from sealcluster.rules.certificates import hosts_with_old_authorities
-from sealcluster.rules.conversion import ready_for_conversion
 from sealcluster.rules.disruption import (
     cordoned,
     first_obstacle,
@@ -24,15 +24,16 @@ from sealcluster.rules.disruption import (
     unavailable_hosts,
 )
 from sealcluster.rules.distribute_registry import tree_ready
-from sealcluster.rules.etcd_snapshots import before_update
-from sealcluster.rules.etcd_versions import member_behind, needed_patch
+from sealcluster.rules.etcd.snapshots import before_update
+from sealcluster.rules.etcd.versions import member_behind, needed_patch
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
-from sealcluster.rules.removed_apis import not_asked_yet
-from sealcluster.rules.rollout_gate import closed_window, missing_approval, reason_to_await_network
-from sealcluster.rules.rollout_progress import begins_with_drain, earlier_update_failed, spec_changed
+from sealcluster.rules.rollout import flag_check
+from sealcluster.rules.rollout.approval import closed_window, missing_approval, reason_to_await_network
+from sealcluster.rules.rollout.progress import begins_with_drain, earlier_update_failed, spec_changed
+from sealcluster.rules.rollout.removed_apis import not_asked_yet
 
 RECONNECT_JOB = "reconnect"
 

@@ -12,7 +12,7 @@ from sealcluster.core.ops import Job, SetSafeguards, SnapshotSchedule
 from sealcluster.core.paths import SNAPSHOT_TIMER
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd_snapshots import SNAPSHOT_JOBS, newest_version, spared, spared_until
+from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS, newest_version, spared, spared_until
 from sealcluster.rules.host_removal import ours
 
 SAFEGUARDS_JOB = "safeguards"

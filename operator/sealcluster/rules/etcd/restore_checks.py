@@ -16,8 +16,8 @@ from sealcluster.core.quorum import foreign_members
 from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
-from sealcluster.rules.etcd_health import members_without_host
-from sealcluster.rules.etcd_restore import (
+from sealcluster.rules.etcd.health import members_without_host
+from sealcluster.rules.etcd.restore import (
     ETCD_RESTORE,
     OWN_DATA,
     can_abort,

@@ -7,7 +7,7 @@ from sealcluster.core.journal_steps import INIT_SCRIPT, SETTINGS_JOB, UPDATE_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.kubernetes_versions import next_intermediate
-from sealcluster.rules.operating_system import os_work, task_due
+from sealcluster.rules.rollout.operating_system import os_work, task_due
 
 
 def needs_drain(view: ClusterView, host: HostView) -> bool:

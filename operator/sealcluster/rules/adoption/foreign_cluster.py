@@ -21,8 +21,8 @@ from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.renewal import SHARE
 from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, StaticPod, section, settings, stored
 from sealcluster.render.kubeadm.inputs import OLDEST_MINOR, ClusterInputs, FieldError, KubeadmDocuments
-from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
-from sealcluster.rules.differences import Difference, Outcome, Target, differences
+from sealcluster.rules.adoption.differences import Difference, Outcome, Target, differences
+from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, HOST, WARNING, Check
 
 SHOWN = 8
 """Names that one line of the report lists."""

@@ -16,7 +16,7 @@ from sealcluster.core.requests import is_approved, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.kubernetes_versions import snapshot_from
-from sealcluster.rules.operating_system import task_text
+from sealcluster.rules.rollout.operating_system import task_text
 
 SHORT = 12
 """Characters of the digest that people copy."""

@@ -12,8 +12,8 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.needs import CONTROLLERS, MODULES, OUR_PATHS, PATHS, USUAL, declared, malformed, needs_of
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.check import ERROR, WARNING, Check
-from sealcluster.rules.commands import how_to_get_modules
+from sealcluster.rules.preflight.commands import how_to_get_modules
+from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
 
 NOT_ASKED = "not-asked"
 """ID of the check that holds a host back until it was asked for everything that the images declare."""

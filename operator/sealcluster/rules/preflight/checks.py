@@ -22,13 +22,13 @@ from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
-from sealcluster.rules.check import CLUSTER, ERROR, HOST, WARNING, Check
-from sealcluster.rules.commands import how_to_install, needed_commands
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
-from sealcluster.rules.preflight_disk import MIN_FREE_MIB, check_disks, image_kubelet
-from sealcluster.rules.preflight_needs import LATER_NEEDS
-from sealcluster.rules.preflight_system import SYSTEM_CHECKS
+from sealcluster.rules.preflight.commands import how_to_install, needed_commands
+from sealcluster.rules.preflight.disk import MIN_FREE_MIB, check_disks, image_kubelet
+from sealcluster.rules.preflight.needs import LATER_NEEDS
+from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, HOST, WARNING, Check
+from sealcluster.rules.preflight.system import SYSTEM_CHECKS
 
 __all__ = ["CLUSTER", "ERROR", "HOST", "MIN_FREE_MIB", "WARNING", "Check"]
 

@@ -9,7 +9,7 @@ from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import action_key
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd_snapshots import KEYS_JOB, TAKE, healthy, unsaved_keys, why_due
+from sealcluster.rules.etcd.snapshots import KEYS_JOB, TAKE, healthy, unsaved_keys, why_due
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 
 

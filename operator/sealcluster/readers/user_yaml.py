@@ -13,7 +13,7 @@ from typing import Any
 
 import yaml
 
-from sealcluster.core.yaml_reader import MAX_DEPTH, MAX_NUMBER_LENGTH, NODE_SIZE
+from sealcluster.readers.yaml_reader import MAX_DEPTH, MAX_NUMBER_LENGTH, NODE_SIZE
 
 MAX_SIZE = 4 << 20
 """Expanded size, as `yaml_reader.MAX_SIZE`. The output of `status -o yaml` for 2,000 hosts needs about half of it."""

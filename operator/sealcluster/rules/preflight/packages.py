@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.check import CLUSTER, Check
-from sealcluster.rules.commands import module_package, package_manager, packages_of
-from sealcluster.rules.preflight_system import NOT_ASKED
+from sealcluster.rules.preflight.commands import module_package, package_manager, packages_of
+from sealcluster.rules.preflight.report_line import CLUSTER, Check
+from sealcluster.rules.preflight.system import NOT_ASKED
 
 _OF_COMMANDS = ("tools", "kubeadm-tools")
 _OF_MODULES = "kernel-modules"

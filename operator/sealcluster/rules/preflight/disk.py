@@ -13,8 +13,8 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS
 from sealcluster.render.kubeadm.documents import parse_documents
-from sealcluster.rules.check import Check
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
+from sealcluster.rules.preflight.report_line import Check
 
 MIN_FREE_MIB = 2048
 """Room for the installation itself."""

@@ -21,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import init_documents
 from sealcluster.render.kubeadm.inputs import KubeadmDocuments
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
-from sealcluster.rules.rollout_progress import earlier_update_failed
+from sealcluster.rules.rollout.progress import earlier_update_failed
 
 CHECK_ACTION = "check-flags"
 CHECK_JOB = "ask-programs"

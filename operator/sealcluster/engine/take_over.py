@@ -13,7 +13,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import EncryptionRecord, Pending, RestoreRecord, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd_restore import restore_digest, snapshot_of, source_of
+from sealcluster.rules.etcd.restore import restore_digest, snapshot_of, source_of
 from sealcluster.rules.generations import RestoreStage, released, restored_since, witnesses
 
 

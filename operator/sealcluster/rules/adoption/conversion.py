@@ -17,15 +17,15 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.render.foreign_cluster import section, stored
 from sealcluster.rules import waits
-from sealcluster.rules.check import Check
-from sealcluster.rules.differences import Target
+from sealcluster.rules.adoption.differences import Target
+from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, judged
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.environment import host_env, registry_user
-from sealcluster.rules.foreign_cluster import ForeignCluster, judged
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_image, balancer_written
+from sealcluster.rules.preflight.report_line import Check
 
 PREPARE_JOB = "prepare-conversion"
 _ADD_ONS = ("kube-proxy", "coredns/coredns", "pause")

@@ -20,9 +20,9 @@ from sealcluster.core.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_ACCOU
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.engine.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.generations import spec_parts
-from sealcluster.rules.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
 
 MAX_READ = 50
 """Rendered files in which the registry's password is looked for."""

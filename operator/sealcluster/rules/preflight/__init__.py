@@ -1,0 +1,1 @@
+"""The checks that a host must pass before anything on it is changed. `checks` runs them all."""

@@ -1,0 +1,1 @@
+"""Rules for updating joined hosts: whether an update may begin, which host is next, and how far it has come."""
