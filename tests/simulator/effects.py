@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, DeprecatedApi, HostFacts, ServingRequest, Snapshot
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId
@@ -169,8 +169,8 @@ class _CountedHost:
     async def announce(self, fence: Fence) -> None:
         await self._effects.change(f"{self._name}: announce", lambda: self._inner.announce(fence))
 
-    async def look(self) -> Look:
-        return await self._effects.read(self._inner.look)
+    async def inspect(self) -> HostInspection:
+        return await self._effects.read(self._inner.inspect)
 
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         return await self._effects.read(lambda: self._inner.read_files(paths, cluster_id))

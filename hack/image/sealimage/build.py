@@ -80,7 +80,7 @@ async def _write(store: Path, archive: Path) -> Operator:
     mirror, proxy, no_proxy = network_settings(Settings())
     service = ImageService(ImageSettings(store, proxy=proxy, no_proxy=frozenset(no_proxy), mirror=mirror))
     try:
-        async with service.workshop(OPERATOR, PullAuth()) as shop:
+        async with service.build_context(OPERATOR, PullAuth()) as shop:
             operator = await operator_parts(service, shop, f"{OPERATOR}:v{own_version()}", ARCHITECTURES)
             # The name is only the version, because tools add the repository in their registry.
             await shop.run(write_archive, archive, {operator.version: operator.images}, shop.store)

@@ -30,8 +30,8 @@ from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.core.ports import PullAuth
 from sealcluster.core.upgrade_path import minors_between
 from sealcluster.images.assembly import export
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.export import Images, Saved
-from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.check import check_sources
 from sealcluster.images.builtin.recipe import revision_up_to
 from sealcluster.images.errors import ImageAuthFailed
@@ -67,7 +67,7 @@ class ImageWork:
             if tag:
                 raise _invalid("reading --tag: a built-in image keeps its name", "to name it otherwise, use `sealcluster image push`")
             target = file or Path(f"{source.replace(':', '-')}.tar")
-            self._save(source, target, lambda _, shop: export.collect(shop, source, self.architectures, self.recipe))
+            self._save(source, target, lambda _, build: export.collect(build, source, self.architectures, self.recipe))
             return
         if not directory.is_dir():
             raise _invalid(f"building {source}: there is no such directory", f"name a directory, {forms('or')}")
@@ -75,11 +75,11 @@ class ImageWork:
         parse_reference(name)
         archive = file or Path(f"{image_name(name)}.tar")
 
-        async def images(_: ImageService, shop: Workshop) -> Images:
+        async def images(_: ImageService, build: BuildContext) -> Images:
             from sealcluster.images.assembly.directory import build_directory  # noqa: PLC0415 - it loads the template engine
 
-            built = await build_directory(shop, directory, name, self.architectures or ARCHITECTURES[:1], [archive], print_message)
-            return {name: {arch: await export.assembled(shop, info) for arch, info in built.items()}}
+            built = await build_directory(build, directory, name, self.architectures or ARCHITECTURES[:1], [archive], print_message)
+            return {name: {arch: await export.assembled(build, info) for arch, info in built.items()}}
 
         self._save(name, archive, images)
 
@@ -93,11 +93,11 @@ class ImageWork:
 
             refs += add_on_refs(add_ons, refs)
 
-        async def images(service: ImageService, shop: Workshop) -> Images:
-            steps = await _steps(service, shop.auth, refs[0], upgrade_from) if upgrade_from is not None else []
+        async def images(service: ImageService, build: BuildContext) -> Images:
+            steps = await _steps(service, build.auth, refs[0], upgrade_from) if upgrade_from is not None else []
             found: Images = {}
             for ref in (*refs, *steps):
-                for name, image in (await export.collect(shop, ref, self.architectures, self.recipe)).items():
+                for name, image in (await export.collect(build, ref, self.architectures, self.recipe)).items():
                     if not name or found.setdefault(name, image) != image:
                         problem = f"another image is named {name} too" if name else "its image has no name"
                         raise _invalid(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")
@@ -109,10 +109,10 @@ class ImageWork:
         """Shows an image."""
         ref = image_reference(text)
 
-        async def work(service: ImageService, shop: Workshop) -> list[ImageInfo]:
+        async def work(service: ImageService, build: BuildContext) -> list[ImageInfo]:
             wanted = self.architectures or ARCHITECTURES[:1]
             origin = Origin(revision_up_to(self.recipe, ref) if is_built_in(ref) else 0)
-            return [await service.resolve(image_name(ref), ref, arch, shop.auth, _report, origin=origin) for arch in wanted]
+            return [await service.resolve(image_name(ref), ref, arch, build.auth, _report, origin=origin) for arch in wanted]
 
         documents = [output.document(info) for info in self._run(ref, work)]
         if self.format is Format.TEXT:
@@ -127,12 +127,12 @@ class ImageWork:
             raise _invalid(f"pushing to {target_text}: it does not name a tag in a registry", "write REGISTRY/REPOSITORY:TAG")
         ref = image_reference(text)
 
-        async def work(service: ImageService, shop: Workshop) -> tuple[str, list[Saved]]:
-            images = await export.collect(shop, ref, self.architectures, self.recipe)
+        async def work(service: ImageService, build: BuildContext) -> tuple[str, list[Saved]]:
+            images = await export.collect(build, ref, self.architectures, self.recipe)
             if len(images) > 1:
                 raise _invalid(f"pushing {ref}: the archive contains {', '.join(images)}", f"name one: {ref}:{next(iter(images))}")
             [image] = images.values()
-            return await service.push(shop, image, target), export.listing({str(target): image})
+            return await service.push(build, image, target), export.listing({str(target): image})
 
         digest, pushed = self._run(str(target), work)
         if self.format is Format.TEXT:
@@ -148,10 +148,10 @@ class ImageWork:
             raise _invalid(f"pushing to {text.rpartition('@')[2][:200]!a}: it does not name a registry", remedy)
         place, ref = publish.place_in(registry, publish.CHARTS, version), f"{OPERATOR}:v{version}"
 
-        async def work(service: ImageService, shop: Workshop) -> list[str]:
+        async def work(service: ImageService, build: BuildContext) -> list[str]:
             architectures, recipe = self.architectures or ARCHITECTURES, revision_up_to(self.recipe, ref)
-            operator = await publish.operator_parts(service, shop, ref, architectures, recipe, _report)
-            return await publish.push_operator(service, shop, operator, registry)
+            operator = await publish.operator_parts(service, build, ref, architectures, recipe, _report)
+            return await publish.push_operator(service, build, operator, registry)
 
         image, chart = self._run(registry, work)
         words = ["helm", "install", OPERATOR, f"oci://{place.registry}/{place.repository}", "--version", version]
@@ -172,21 +172,21 @@ class ImageWork:
         for ref in refs:
             if not is_built_in(ref):
                 raise _invalid(f"checking {ref}: it is not a built-in image", f"name {forms('or')}")
-        findings = self._run("sources", lambda _, shop: check_sources(shop, self.recipe, refs, self.architectures or ARCHITECTURES))
+        findings = self._run("sources", lambda _, build: check_sources(build, self.recipe, refs, self.architectures or ARCHITECTURES))
         if self.format is Format.TEXT:
             show(output.findings(findings))
         else:
             emit({"sources": [{**asdict(finding), "remedy": remedies.in_commands(finding.remedy)} for finding in findings]}, self.format)
         raise typer.Exit(errors.BLOCKED if any(finding.problem for finding in findings) else 0)
 
-    def _save(self, name: str, file: Path, images: Callable[[ImageService, Workshop], Awaitable[Images]]) -> None:
+    def _save(self, name: str, file: Path, images: Callable[[ImageService, BuildContext], Awaitable[Images]]) -> None:
         if not file.absolute().parent.is_dir():
             raise _invalid(f"writing {file}: there is no directory {file.parent}", "create it, or correct --file")
         if file.exists() and not file.is_file():
             raise _invalid(f"writing {file}: it is not a regular file", "name a file with --file")
 
-        async def work(service: ImageService, shop: Workshop) -> list[Saved]:
-            return await export.save(shop, await images(service, shop), file)
+        async def work(service: ImageService, build: BuildContext) -> list[Saved]:
+            return await export.save(build, await images(service, build), file)
 
         saved = self._run(name, work)
         if self.format is Format.TEXT:
@@ -194,14 +194,14 @@ class ImageWork:
         else:
             emit({"file": str(file), "images": [asdict(image) for image in saved]}, self.format)
 
-    def _run(self, name: str, work: Callable[[ImageService, Workshop], Awaitable[T]]) -> T:
+    def _run(self, name: str, work: Callable[[ImageService, BuildContext], Awaitable[T]]) -> T:
         settings, auth = self._settings(), self._logins()
 
         async def session() -> T:
             service = ImageService(settings)
             try:
-                async with service.workshop(name, auth, _report) as shop:
-                    return await work(service, shop)
+                async with service.build_context(name, auth, _report) as build:
+                    return await work(service, build)
             finally:
                 await service.close()
 

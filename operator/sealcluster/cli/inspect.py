@@ -14,7 +14,7 @@ from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.host_view import HostView
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.rules.adoption.conversion import hosts_to_compare, still_foreign, target
@@ -48,21 +48,21 @@ def compare(context: Context, request: Request, view: ClusterView) -> list[Diffe
     request = with_credentials(records, request)
     management = ReadOnlyManagement(records.management, request.referenced)
 
-    async def work() -> dict[str, Look]:
+    async def work() -> dict[str, HostInspection]:
         resolve, slots = await target_resolver(request.cluster, management), asyncio.Semaphore(MAX_PARALLEL)
         async with context.environment.connect(context.common.root, records.settings()) as connections:
             ports = connections.ports(management)
 
-            async def look_at(host: HostView) -> tuple[str, Look]:
+            async def inspect_host(host: HostView) -> tuple[str, HostInspection]:
                 assert host.spec is not None
                 async with slots:
-                    return host.name, still_foreign(view, host, await ports.hosts.host(await resolve(host.spec)).look())
+                    return host.name, still_foreign(view, host, await ports.hosts.host(await resolve(host.spec)).inspect())
 
-            return dict(await asyncio.gather(*map(look_at, hosts)))
+            return dict(await asyncio.gather(*map(inspect_host, hosts)))
 
     with context.spinner("comparing the hosts with the image"):
-        looks = context.environment.run(work())
-    return ForeignCluster(looks[hosts[0].name], looks, view.now).differences(target(view))
+        inspections = context.environment.run(work())
+    return ForeignCluster(inspections[hosts[0].name], inspections, view.now).differences(target(view))
 
 
 def poll(context: Context, records: Records, draw: Callable[[Report], None], interval: float) -> None:

@@ -14,7 +14,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import OWN_FAILURE, PIECE, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
@@ -178,10 +178,10 @@ class Executor:
             with path.open("rb") as archive:
                 return await asyncio.to_thread(tar_files, archive, wanted, f"part {digest[:12]} of an image")
 
-    async def look(self, host: str) -> Look:
-        """Look at a host of a cluster that another tool has made."""
+    async def inspect(self, host: str) -> HostInspection:
+        """Inspect a host of a cluster that another tool has made."""
         async with self._observer.budgets.observe:
-            return await self._observer.port(host).look()
+            return await self._observer.port(host).inspect()
 
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
         """Read small files from a host of ours."""

@@ -50,7 +50,7 @@ class Planner:
         """False while the observation itself has a problem that the phase cannot do without."""
         phase = self.phases[name]
         problems = [p for p in view.problems if p.cluster and p.terminal]
-        return not any(phase.needs_texts if p.missing_text else phase.needs_records for p in problems)
+        return not any(phase.needs_referenced_configs if p.missing_text else phase.needs_records for p in problems)
 
     def is_teardown(self, name: str) -> bool:
         """True for a phase that runs only while the cluster is being deleted."""

@@ -11,14 +11,14 @@ from weakref import WeakValueDictionary
 
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
 from sealcluster.host import packages, transfer
 from sealcluster.host.facts import facts_script, parse_facts
+from sealcluster.host.inspection import inspection_script, parse_inspection
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
-from sealcluster.host.look import look_script, parse_look
 from sealcluster.host.scripts import Layout, nonce
 from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS, Uplink
 from sealcluster.ssh.channel import Clock
@@ -88,13 +88,13 @@ class SshHost:
                 output=output.stderr[-2000:],
             ) from error
 
-    async def look(self) -> Look:
+    async def inspect(self) -> HostInspection:
         """Describe a host of a foreign cluster; changes nothing on the host."""
         mark, doing = nonce(), "looking at the cluster"
         facts = await self.facts(FactsQuery(etcd=True, certificates=True))
-        output = await self._connection.execute(look_script(self._layout, mark), within=2 * FACTS_TIMEOUT, doing=doing)
+        output = await self._connection.execute(inspection_script(self._layout, mark), within=2 * FACTS_TIMEOUT, doing=doing)
         try:
-            return parse_look(output.stdout[:FACTS_LIMIT], mark, facts)
+            return parse_inspection(output.stdout[:FACTS_LIMIT], mark, facts)
         except ValueError as error:
             raise TransientError(f"{doing} on host {self._name}: {error} (exit code {output.rc})", host=self._name) from error
 

@@ -14,7 +14,7 @@ from functools import cached_property
 from typing import Any
 
 from sealcluster.core.flags import parse_flags
-from sealcluster.core.look import HIDDEN, Change, Runtime, shown
+from sealcluster.core.inspection import HIDDEN, Change, Runtime, shown
 from sealcluster.host.services import Service, service, variables_in
 from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.readers import yaml_reader

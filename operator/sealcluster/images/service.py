@@ -19,9 +19,9 @@ from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.upgrade_path import newest_patches
 from sealcluster.images import bundles, cluster_image
 from sealcluster.images.assembly.archive_writer import StoredImage
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.push import push
 from sealcluster.images.assembly.sources import Sources
-from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin import builder, releases
 from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.images.errors import ArchMismatch, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
@@ -125,9 +125,9 @@ class ImageService:
         origin = origin or Origin()
         try:
             if is_built_in(ref) and not origin.docker_hub:
-                info = await self._built_in(self._workshop(store, meter, auth), ref, arch, digest, origin)
+                info = await self._built_in(self._build_context(store, meter, auth), ref, arch, digest, origin)
             elif is_chart(ref):
-                info = await self._chart(self._workshop(store, meter, auth), ref, arch, digest, origin)
+                info = await self._chart(self._build_context(store, meter, auth), ref, arch, digest, origin)
             else:
                 info = await self._resolve(store, name, ref, arch, auth, meter, digest)
         except BaseException:
@@ -141,43 +141,43 @@ class ImageService:
         return cluster_image.for_cluster(info, name, ref)
 
     @asynccontextmanager
-    async def workshop(self, name: str, auth: PullAuth, progress: Progress | None = None) -> AsyncIterator[Workshop]:
+    async def build_context(self, name: str, auth: PullAuth, progress: Progress | None = None) -> AsyncIterator[BuildContext]:
         """Yield the means to build images. What is built stays in the store while the context lasts."""
         store = self._store.for_usage()
         try:
-            yield self._workshop(store, Meter(progress, name, asyncio.get_running_loop()), auth)
+            yield self._build_context(store, Meter(progress, name, asyncio.get_running_loop()), auth)
         finally:
             await self._run(store.release)
 
-    async def push(self, shop: Workshop, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
+    async def push(self, build: BuildContext, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
         """Push an image, given by architecture, and return the digest that the tag names."""
-        return await push(shop, self._registry(), images, target)
+        return await push(build, self._registry(), images, target)
 
-    def _workshop(self, store: ContentStore, meter: Meter, auth: PullAuth) -> Workshop:
-        return Workshop(store, self._sources, self._threads, self._settings.limits, self._make_room, meter, auth)
+    def _build_context(self, store: ContentStore, meter: Meter, auth: PullAuth) -> BuildContext:
+        return BuildContext(store, self._sources, self._threads, self._settings.limits, self._make_room, meter, auth)
 
-    async def _built_in(self, shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
+    async def _built_in(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
         async with self._lock(f"building {ref} for {arch}"):
             # Without a digest, archives come before the store: a file may have been replaced.
-            if digest and (info := await builder.known_image(shop, ref, arch, digest, origin)):
+            if digest and (info := await builder.known_image(build, ref, arch, digest, origin)):
                 return info
-            if info := await self._from_bundles(shop.store, ref, arch, digest, shop.meter, origin.recipe):
-                await builder.remember(shop, ref, arch, digest, origin, info)
+            if info := await self._from_bundles(build.store, ref, arch, digest, build.meter, origin.recipe):
+                await builder.remember(build, ref, arch, digest, origin, info)
                 return info
             if self._settings.mirror.only_archives:
                 raise await self._run(bundles.lacking, self._settings, ref, arch, digest, origin.recipe)
             # The downloads are protected only until the image is assembled. Then its record protects what it needs.
-            async with self.workshop(ref, shop.auth) as temporary:
-                info = await builder.built_in_image(replace(temporary, meter=shop.meter), ref, arch, digest, origin)
-                await self._run(records.load, shop.store, records.key_of(info.digest.removeprefix("sha256:")))
+            async with self.build_context(ref, build.auth) as temporary:
+                info = await builder.built_in_image(replace(temporary, meter=build.meter), ref, arch, digest, origin)
+                await self._run(records.load, build.store, records.key_of(info.digest.removeprefix("sha256:")))
             return info
 
-    async def _chart(self, shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
+    async def _chart(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
         from sealcluster.images.assembly.chart import chart_image  # noqa: PLC0415 - few clusters need it
 
         async with self._lock(f"building {ref} for {arch}"):
-            bundled = await self._from_bundles(shop.store, ref, arch, digest, shop.meter)
-            return bundled or await chart_image(shop, ref, arch, digest, origin)
+            bundled = await self._from_bundles(build.store, ref, arch, digest, build.meter)
+            return bundled or await chart_image(build, ref, arch, digest, origin)
 
     async def _from_bundles(self, store: ContentStore, ref: str, arch: str, digest: str, meter: Meter, recipe: int = 0) -> ImageInfo | None:
         """The image from the first archive in the mirror setting that has it, with this digest and recipe if any are given."""

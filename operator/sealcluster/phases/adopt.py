@@ -20,9 +20,9 @@ from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.key_files import IN_USE, OWN_FILES, SERVICE_ACCOUNT_FILES, pair_in
-from sealcluster.core.look import Look
 from sealcluster.core.ops import Claim, Job, TakeSnapshot
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
@@ -134,7 +134,7 @@ class Adopt(Phase):
             assert view.leader is not None
             host = view.hosts[action.host]
             cluster = await _look(context, view, (view.leader, host))
-            _refuse_strangers(cluster, (host,))
+            _require_matching_nodes(cluster, (host,))
             if error := refusal([check for check in cluster.checks() if check.host == host.name]):
                 raise error
             await context.executor.update_state(lambda state: state.with_host(_entry(view, host)))
@@ -157,7 +157,7 @@ class Adopt(Phase):
 async def _adopt(context: Context, view: ClusterView) -> None:
     executor = context.executor
     cluster = await _look(context, view, (*view.control_plane, *view.workers))
-    _refuse_strangers(cluster, view.desired if cluster.first.nodes else ())
+    _require_matching_nodes(cluster, view.desired if cluster.first.nodes else ())
     if error := refusal(cluster.checks()):
         raise error
     _refuse_other_settings(view, cluster)
@@ -227,10 +227,12 @@ async def _store_edits(context: Context, view: ClusterView) -> None:
 
 async def _look(context: Context, view: ClusterView, hosts: Sequence[HostView]) -> ForeignCluster:
     """The first host must be of the control plane."""
-    looks: list[Look] = await asyncio.gather(*(context.executor.look(host.name) for host in hosts))
-    if looks[0].error and view.initialized:
-        raise TransientError(f"asking the API on {hosts[0].name}: {looks[0].error}", reason=Reason.CONTROL_PLANE_UNHEALTHY)
-    return ForeignCluster(looks[0], {h.name: look for h, look in zip(hosts, looks, strict=True)}, view.now, view.state.cluster_id)
+    inspections: list[HostInspection] = await asyncio.gather(*(context.executor.inspect(host.name) for host in hosts))
+    if inspections[0].error and view.initialized:
+        raise TransientError(f"asking the API on {hosts[0].name}: {inspections[0].error}", reason=Reason.CONTROL_PLANE_UNHEALTHY)
+    return ForeignCluster(
+        inspections[0], {h.name: inspection for h, inspection in zip(hosts, inspections, strict=True)}, view.now, view.state.cluster_id
+    )
 
 
 async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
@@ -240,7 +242,7 @@ async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
         await context.executor.run(host.name, Job(step, digest(op.cluster_id, host.name), op, 60), reason=Reason.HOST_CHANGE_FAILED)
 
 
-def _refuse_strangers(cluster: ForeignCluster, hosts: Sequence[HostView]) -> None:
+def _require_matching_nodes(cluster: ForeignCluster, hosts: Sequence[HostView]) -> None:
     nodes = {node.name: node for node in cluster.first.nodes}
     for host in hosts:
         if host.name not in nodes:

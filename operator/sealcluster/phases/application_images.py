@@ -23,7 +23,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB
 from sealcluster.core.observed_cluster import is_add_on
-from sealcluster.core.ops import Guest, Job
+from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
@@ -250,7 +250,7 @@ class ApplicationImages(Phase):
         step = _job(image)
         if image.type != "application":
             env = host_env(view, host)
-            op = Guest(paths.rootfs(view.name), commands(view, image, env), env)
+            op = RunCommands(paths.rootfs(view.name), commands(view, image, env), env)
             await context.executor.run(
                 host.name, Job(step, self._host_digest(view, host, image), op, timeout=TIMEOUT), reason=Reason.GUEST_FAILED
             )
@@ -304,7 +304,7 @@ class ApplicationImages(Phase):
         parts = tuple(p.digest for p in image.parts)
         missing = frozenset() if host.running(step, identity) else await context.executor.missing(host.name, parts)
         await context.executor.send(host.name, [p for p in parts if p in missing], context.progress)
-        op = Guest(paths.application(view.name, image.name), commands(view, image, env), env, parts, files)
+        op = RunCommands(paths.application(view.name, image.name), commands(view, image, env), env, parts, files)
         return Job(step, identity, op, timeout=TIMEOUT)
 
     @staticmethod

@@ -33,7 +33,7 @@ class StoreBackups(Phase):
     name = "backups"
     title = "storing backups"
     installs = False
-    needs_texts = False
+    needs_referenced_configs = False
 
     def __init__(self, *, at_once: bool = False) -> None:
         """`at_once`: for a command that waits for the backup."""

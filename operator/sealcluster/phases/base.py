@@ -11,7 +11,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.status import HostState
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.facts import HostFacts, Snapshot
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
@@ -79,8 +79,8 @@ class Executor(Protocol):
         """Delete backups from the cluster's S3 store."""
         ...
 
-    async def look(self, host: str) -> Look:
-        """Look at a host of a cluster that another tool has made."""
+    async def inspect(self, host: str) -> HostInspection:
+        """Inspect a host of a cluster that another tool has made."""
         ...
 
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
@@ -141,7 +141,7 @@ class Phase(ABC):
     """False if a running action must end by itself even though its host is about to be cleaned."""
     during_restore: ClassVar[bool] = False
     """True if it plans while etcd is being restored. All others wait for the end."""
-    needs_texts: ClassVar[bool] = True
+    needs_referenced_configs: ClassVar[bool] = True
     """False if it acts while a Secret or ConfigMap with a text of the spec is missing."""
     needs_records: ClassVar[bool] = True
     """False if it acts while the cluster's keys are missing, or its records do not match the hosts."""

@@ -80,7 +80,7 @@ class Certificates(Phase):
     milestone = True
     changes_nodes = True
     during_restore = True
-    needs_texts = False
+    needs_referenced_configs = False
     parallel_jobs = frozenset({REQUESTS_JOB, INSTALL_JOB, CONTROLLERS_JOB, RESTART_CONTROLLERS_JOB, API_SERVER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:

@@ -130,7 +130,7 @@ class EtcdRestore(Phase):
     stall_reason = Reason.RESTORE_FAILED
     changes_nodes = True
     during_restore = True
-    needs_texts = False
+    needs_referenced_configs = False
     acts_in_maintenance = True
     acts_on_leaving_hosts = True
     exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURN_JOB, RESTORE_JOB, START_JOB, RESUME_JOB})

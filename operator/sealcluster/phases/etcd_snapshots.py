@@ -55,7 +55,7 @@ class EtcdSnapshots(Phase):
     name = ETCD_SNAPSHOTS
     title = "taking snapshots of etcd"
     installs = False
-    needs_texts = False
+    needs_referenced_configs = False
     needs_records = False
     parallel_jobs = SNAPSHOT_JOBS | {SAFEGUARDS_JOB}
 

@@ -43,7 +43,7 @@ class EtcdSpace(Phase):
     name = "etcd-space"
     title = "making room in etcd"
     installs = False
-    needs_texts = False
+    needs_referenced_configs = False
     acts_in_maintenance = True  # one full member stops the writes of all
     acts_on_leaving_hosts = True
 

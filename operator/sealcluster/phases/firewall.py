@@ -26,7 +26,7 @@ class Firewall(Phase):
     title = "opening firewalls"
     acts_in_maintenance = True  # such a host still is a member of etcd and of the pod network
     during_restore = True
-    needs_texts = False
+    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Hosts whose rules differ."""

@@ -18,7 +18,7 @@ class Kubeconfig(Phase):
     name = "kubeconfig"
     title = "publishing the kubeconfig"
     installs = False
-    needs_texts = False
+    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """One action if there is none, if its API server no longer answers, or if two thirds of its certificate's life have passed."""

@@ -38,7 +38,7 @@ class KubeletCertificates(Phase):
     title = "approving kubelet certificates"
     changes_nodes = True
     during_restore = True
-    needs_texts = False
+    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Replacements and approvals. A kubelet that restarts stops no pod, so hosts do not take turns."""

@@ -55,7 +55,7 @@ class MoveHosts(Phase):
     stall_reason = Reason.NODES_NOT_READY
     changes_nodes = True
     during_restore = True
-    needs_texts = False
+    needs_referenced_configs = False
     exclusive_jobs = frozenset({MOVE_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:

@@ -17,7 +17,7 @@ class PullClusterImages(Phase):
     name = PULL_IMAGES
     title = "pulling images"
     local = True
-    needs_texts = False
+    needs_referenced_configs = False
     milestone = True
     during_restore = True
     installs = False

@@ -59,7 +59,7 @@ class ReplaceAuthorities(Phase):
     title = "replacing certificate authorities"
     milestone = True
     changes_nodes = True
-    needs_texts = False
+    needs_referenced_configs = False
     exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:

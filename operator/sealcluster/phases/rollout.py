@@ -21,7 +21,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, ROOTFS_FILES_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
-from sealcluster.core.ops import FILES_REFUSED, Guest, Job, PatchEtcd, PutFiles, ReconnectClients
+from sealcluster.core.ops import FILES_REFUSED, Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import MAINTENANCE
@@ -69,7 +69,7 @@ from sealcluster.rules.rollout.progress import (
     waits_for_update,
 )
 from sealcluster.rules.rollout.record import with_updates_recorded
-from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, Turns, reason_not_to_update, reason_to_await_registry, update_order
+from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, UpdateQueue, reason_not_to_update, reason_to_await_registry, update_order
 from sealcluster.rules.running_spec import must_return
 
 CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING)
@@ -122,13 +122,13 @@ class Rollout(Phase):
         actions = list(self._continue(view, begun, silent))
         problems = self._refusals(view, waiting)
         if not problems:
-            turns = Turns(view, waiting, begun, self.name)
-            waiting = turns.waiting
+            queue = UpdateQueue(view, waiting, begun, self.name)
+            waiting = queue.waiting
             actions += self._check_flags(view)
-            actions += self._begin(view, turns)
+            actions += self._begin(view, queue)
             problems += self._no_third_member(view)
             if not begun and not silent:  # an update that has begun goes on, and that is what people wait for
-                problems += turns.awaited_decision()
+                problems += queue.awaited_decision()
                 problems += self._awaited_restore(view, waiting)
         if with_updates_recorded(view, view.state) != view.state:
             # A job on a host has to take its turn in that host's queue.
@@ -157,14 +157,14 @@ class Rollout(Phase):
         job = running_job(host, PREPARE_JOB) or flag_check.CHECK_JOB
         yield Action(self.name, CHECK_FLAGS, host.name, flag_check.summary(view), waiting_for, subject=view.version, job=job)
 
-    def _begin(self, view: ClusterView, turns: Turns) -> Iterator[Action]:
+    def _begin(self, view: ClusterView, queue: UpdateQueue) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
-        for host in turns.drained_too_early:
+        for host in queue.drained_too_early:
             waiting_for = "" if view.cluster.reachable else REACHABLE_API_SERVER
             yield Action(self.name, UNCORDON, host.name, "its update begins later", waiting_for)
-        for host in turns.to_reconnect:
+        for host in queue.to_reconnect:
             yield Action(self.name, RECONNECT, host.name, "control-plane hosts are about to restart", job=RECONNECT_JOB)
-        for host, waiting_for in turns.choose():
+        for host, waiting_for in queue.choose():
             why = _why(view, host)
             if tag := needed_patch(view, host):
                 why = "etcd leaves its minor version only from a late patch"
@@ -368,7 +368,7 @@ class Rollout(Phase):
         kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
         absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
-        job = Job(RESTART_PROXY_JOB, view.updates.settings, Guest(paths.rootfs(view.name), (command,)), timeout=60)
+        job = Job(RESTART_PROXY_JOB, view.updates.settings, RunCommands(paths.rootfs(view.name), (command,)), timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
 
 

@@ -24,7 +24,7 @@ class SpreadDns(Phase):
     name = "spread-dns"
     title = "spreading CoreDNS"
     changes_nodes = True
-    needs_texts = False
+    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plans one move if all pods share a Node and another could take one. A Node that is being drained loses them anyway."""

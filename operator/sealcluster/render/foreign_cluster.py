@@ -9,7 +9,7 @@ from typing import Any
 
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.flags import Flags, parse_flags
-from sealcluster.core.look import COMPONENTS, Look
+from sealcluster.core.inspection import COMPONENTS, HostInspection
 from sealcluster.readers import yaml_reader
 from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
@@ -68,21 +68,21 @@ class StaticPod:
         return f"{self.volumes[point]['hostPath'].rstrip('/')}{path.removeprefix(point.rstrip('/'))}" if point else path
 
 
-def stored(look: Look, name: str) -> Document:
+def stored(inspection: HostInspection, name: str) -> Document:
     """One document of the cluster's stored configuration; empty if it has none. Raises FieldError."""
-    return mapping(look.documents.get(name, ""), f"the stored configuration ({name})")
+    return mapping(inspection.documents.get(name, ""), f"the stored configuration ({name})")
 
 
-def with_edits(control_plane: Sequence[Look]) -> Document:
+def with_edits(control_plane: Sequence[HostInspection]) -> Document:
     """The stored ClusterConfiguration with the flags and volumes that somebody has edited into the static pods of all these hosts. Raises FieldError."""
     cluster = stored(control_plane[0], "cluster")
     if cluster.get("imageRepository") == FORMER_REPOSITORY:
         del cluster["imageRepository"]
     for name in ("etcd", *COMPONENTS):
-        if not all(name in look.rendered for look in control_plane):
+        if not all(name in inspection.rendered for inspection in control_plane):
             continue
         written = StaticPod.read(control_plane[0].rendered, name)
-        first, *others = (StaticPod.read(look.manifests, name) for look in control_plane)
+        first, *others = (StaticPod.read(inspection.manifests, name) for inspection in control_plane)
         edited = {flag: values for flag, values in first.flags.items() if written.flags.get(flag) != values and flag not in _OF_THE_HOST}
         flags = {flag: values for flag, values in edited.items() if all(other.flags.get(flag) == values for other in others)}
         added = (volume for point, volume in first.volumes.items() if point not in written.volumes and volume["hostPath"].startswith("/"))
@@ -119,12 +119,14 @@ def _set_flags(cluster: Document, pod: str, flags: Flags) -> None:
     cluster |= {COMPONENTS[pod]: changed} if pod in COMPONENTS else {"etcd": {**section(cluster, "etcd"), "local": changed}}
 
 
-def _for_all_hosts(control_plane: Sequence[Look]) -> Document:
+def _for_all_hosts(control_plane: Sequence[HostInspection]) -> Document:
     """Return `with_edits` without the flags that have the address of a host. With them, the cluster could neither grow nor move."""
     cluster = with_edits(control_plane)
     addresses = {node.address for node in control_plane[0].nodes}
     addresses |= {
-        address for look in control_plane for address in StaticPod.read(look.manifests, "kube-apiserver").flags.get("advertise-address", ())
+        address
+        for inspection in control_plane
+        for address in StaticPod.read(inspection.manifests, "kube-apiserver").flags.get("advertise-address", ())
     }
     for name in ("etcd", *COMPONENTS):
         flags = extra_args(component(cluster, name))
@@ -134,12 +136,14 @@ def _for_all_hosts(control_plane: Sequence[Look]) -> Document:
     return cluster
 
 
-def names_a_host(name: str, look: Look) -> bool:
+def names_a_host(name: str, inspection: HostInspection) -> bool:
     """Return True if a DNS name is that of one of the cluster's Nodes, with or without a domain."""
-    return not is_ipv4(name) and any(node.name in (name, name.partition(".")[0]) or node.name.startswith(f"{name}.") for node in look.nodes)
+    return not is_ipv4(name) and any(
+        node.name in (name, name.partition(".")[0]) or node.name.startswith(f"{name}.") for node in inspection.nodes
+    )
 
 
-def settings(control_plane: Sequence[Look], hosts: Sequence[Look], names: Sequence[str]) -> Document:
+def settings(control_plane: Sequence[HostInspection], hosts: Sequence[HostInspection], names: Sequence[str]) -> Document:
     """The parts of a spec that do not concern single hosts. `names`: those that every API server's certificate has. Raises FieldError."""
     first = control_plane[0]
     kubelet, proxy = (without_unset(stored(first, name)) for name in ("kubelet", "kubeProxy"))
@@ -155,7 +159,9 @@ def settings(control_plane: Sequence[Look], hosts: Sequence[Look], names: Sequen
         del sections.endpoint["domain"]
     if port.isdecimal() and port != "6443":
         sections.endpoint["port"] = int(port)
-    if (vip := next((look.vip for look in hosts if look.vip), "") or usable_vip(DEFAULT_VIP, sections.network, [])) != DEFAULT_VIP:
+    if (
+        vip := next((inspection.vip for inspection in hosts if inspection.vip), "") or usable_vip(DEFAULT_VIP, sections.network, [])
+    ) != DEFAULT_VIP:
         sections.endpoint["vip"] = vip
     if names:
         sections.certificates["extraSANs"] = list(names)

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sealcluster.core.look import COMPONENTS, HIDDEN, Change, Look, shown
+from sealcluster.core.inspection import COMPONENTS, HIDDEN, Change, HostInspection, shown
 from sealcluster.render import foreign_cluster as foreign
 from sealcluster.render.clusterfile import generated
 from sealcluster.render.foreign_cluster import Document, StaticPod, section
@@ -49,35 +49,35 @@ class Documents:
         return cls(cluster, dns | kubelet | {"cgroupDriver": "systemd"}, {"clusterCIDR": inputs.pod_subnet} | kube_proxy, inputs)
 
 
-def stored_changes(look: Look, then: Documents) -> Iterator[Change]:
+def stored_changes(inspection: HostInspection, then: Documents) -> Iterator[Change]:
     """Yield the changes of what the cluster stores for kubeadm and for kube-proxy. Raises FieldError."""
-    chosen, proxy = then.inputs.user_documents, foreign.stored(look, "kubeProxy")
-    yield from _changes("kubeadm", foreign.stored(look, "cluster"), then.cluster, chosen.cluster, _CLUSTER)
+    chosen, proxy = then.inputs.user_documents, foreign.stored(inspection, "kubeProxy")
+    yield from _changes("kubeadm", foreign.stored(inspection, "cluster"), then.cluster, chosen.cluster, _CLUSTER)
     yield from _changes(
         "kube-proxy", proxy and {**proxy, "mode": proxy.get("mode") or "iptables"}, then.kube_proxy, chosen.kube_proxy, _KUBE_PROXY
     )
 
 
-def kubelet_changes(look: Look, shared: Document, then: Documents) -> Iterator[Change]:
+def kubelet_changes(inspection: HostInspection, shared: Document, then: Documents) -> Iterator[Change]:
     """Yield the changes of a host's kubelet configuration. `shared` is the one that the cluster stores; empty if that is unknown.
 
     The spec decides about the value of all hosts. It does not answer for a value that only this host has. Raises FieldError.
     """
-    now = foreign.mapping(look.kubelet_config, "the kubelet's config.yaml") or shared
+    now = foreign.mapping(inspection.kubelet_config, "the kubelet's config.yaml") or shared
     own, common = _leaves(now), _leaves(shared or now)
     chosen = {name: value for name, value in _leaves(then.inputs.user_documents.kubelet).items() if own.get(name) == common.get(name)}
     chosen.pop("cgroupDriver", None)  # it must be that of the image's containerd
     yield from _changes("kubelet", now, then.kubelet, chosen, _KUBELET)
 
 
-def pod_changes(look: Look, control_plane: Sequence[Look], then: Documents) -> Iterator[Change]:
+def pod_changes(inspection: HostInspection, control_plane: Sequence[HostInspection], then: Documents) -> Iterator[Change]:
     """Yield the changes of the static pods of one of these control-plane hosts. Raises FieldError."""
     for name in ("etcd", *COMPONENTS):
-        if name not in look.manifests or name not in look.rendered:
+        if name not in inspection.manifests or name not in inspection.rendered:
             yield Change(f"{name}/manifest", obstacle="the host's kubeadm cannot write it for a comparison")
             continue
-        now, written = StaticPod.read(look.manifests, name), StaticPod.read(look.rendered, name)
-        stored, wanted = foreign.component(foreign.stored(look, "cluster"), name), foreign.component(then.cluster, name)
+        now, written = StaticPod.read(inspection.manifests, name), StaticPod.read(inspection.rendered, name)
+        stored, wanted = foreign.component(foreign.stored(inspection, "cluster"), name), foreign.component(then.cluster, name)
         chosen = foreign.component(then.inputs.user_documents.cluster, name)
         others = [StaticPod.read(other.manifests, name) for other in control_plane]
         flags = {flag: values for flag, values in written.flags.items() if flag not in foreign.extra_args(stored)} | foreign.extra_args(

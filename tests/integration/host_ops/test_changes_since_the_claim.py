@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.core.ops import Claim, CleanHost, Guest, RunScript
+from sealcluster.core.ops import Claim, CleanHost, RunCommands, RunScript
 from sshkit.ops import ROOT, do, done
 
 LSOF = b"\x7fELF lsof"
@@ -46,7 +46,7 @@ async def test_files_that_an_image_s_scripts_installed_are_removed(claimed):
     workdir = f"{ROOT.rpartition('/')[0]}/applications/helm/workdir"
     claimed.file(f"{workdir}/opt").mkdir(parents=True)
     claimed.file(f"{workdir}/opt/helm").write_bytes(b"helm")
-    await done(claimed, Guest(workdir, (f"cp opt/helm {claimed.box.root}/usr/bin/",)))
+    await done(claimed, RunCommands(workdir, (f"cp opt/helm {claimed.box.root}/usr/bin/",)))
     assert programs(claimed) == ["helm", "lsof", "theirs"]
     assert await clean(claimed) == []
     assert programs(claimed) == ["theirs"]

@@ -55,7 +55,7 @@ def set_up(m1, host, init_ends=""):
 
 async def compare(m1, listens=frozenset()):
     """Returns the look at the host as a worker, and the differences that stop its conversion."""
-    look = await m1.port_.look()
+    look = await m1.port_.inspect()
     look = replace(look, facts=replace(look.facts, listening=listens))
     found = ForeignCluster(cluster().first, {"w1": look}, 0.0).differences()
     assert "canary" not in f"{look} {found}"
@@ -143,7 +143,7 @@ async def test_static_pods_are_compared_with_another_data_directory_and_a_chain_
     m1.box.tool(
         "kubeadm", f"#!/bin/sh\ncase $* in *control-plane*) cp {root}/written/kube-* . ;; *) cp {root}/written/etcd.yaml . ;; esac\n"
     )
-    look = await m1.port_.look()
+    look = await m1.port_.inspect()
     assert (sorted(look.rendered), look.chains) == (sorted(usual.manifests), ("etcd/ca.crt",))
     assert ForeignCluster(replace(look, facts=usual.facts), {"m1": replace(look, facts=usual.facts)}, 0.0).obstacles() == []
 
@@ -155,13 +155,13 @@ async def test_a_restore_is_refused_if_etcd_has_its_data_elsewhere(m1, directory
     etcd = pod(*flags, mounts=[{"name": "data", "mountPath": "/var/lib/etcd"}], volumes=[{"name": "data", "hostPath": {"path": directory}}])
     write(m1, {f"/etc/kubernetes/manifests/{name}.yaml": text for name, text in {**cluster().first.manifests, "etcd": etcd}.items()})
     assert (await do(m1, PrepareRestore(None))).rc == rc
-    assert (await m1.port_.look()).facts.peer_address == "192.168.7.1"
+    assert (await m1.port_.inspect()).facts.peer_address == "192.168.7.1"
 
 
 async def test_the_name_in_a_kubeconfig_is_resolved(m1):
     set_up(m1, ForeignHost())
     write(m1, {"/etc/kubernetes/kubelet.conf": "    server: https://api.example:6443\n", "/etc/hosts": "10.0.0.1 m1 api.example\n"})
-    assert (await m1.port_.look()).facts.api_addresses == ("10.0.0.1",)
+    assert (await m1.port_.inspect()).facts.api_addresses == ("10.0.0.1",)
 
 
 @pytest.mark.parametrize("text", ['password = "canary', 'root = "/a; reboot"'])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.core.ops import OWN_FAILURE, File, Guest, PutFiles, RunScript
+from sealcluster.core.ops import OWN_FAILURE, File, PutFiles, RunCommands, RunScript
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import ROOT, do, done, part, tree
 
@@ -32,27 +32,27 @@ async def test_what_an_image_s_script_changes_is_not_drift(m1, code):
 @pytest.mark.parametrize("name", ["d", "S", "R", "N", "step", "attempt", "number", "workdir", "parts", "IFS"])
 async def test_an_environment_may_use_any_name(m1, name):
     m1.file("/w").mkdir()
-    await done(m1, Guest("/w", ("echo 1 >one", "echo 2 >two"), {name: "/surprise x"}))
+    await done(m1, RunCommands("/w", ("echo 1 >one", "echo 2 >two"), {name: "/surprise x"}))
     assert tree(m1.file("/w")) == {"one": b"1\n", "two": b"2\n"}
 
 
 async def test_a_guest_runs_its_commands_in_order(m1):
     parts = (part(m1, {"bin/tool": b"#!/bin/sh\necho tool $1 $KUBECONFIG $who"}),)
-    op = Guest("/apps/hello", ("bin/tool a >log", "cat values >>log"), {"who": "me"}, parts, (File("values", b"rendered\n"),))
+    op = RunCommands("/apps/hello", ("bin/tool a >log", "cat values >>log"), {"who": "me"}, parts, (File("values", b"rendered\n"),))
     await done(m1, op)
     assert m1.file("/apps/hello/log").read_text() == f"tool a {m1.box.root}/etc/kubernetes/admin.conf me\nrendered\n"
     assert (await m1.port_.facts(FactsQuery())).parts == frozenset()
 
 
 async def test_the_first_command_that_fails_fails_the_guest(m1):
-    result = await do(m1, Guest("/w", ("echo 1 >one", "exit 9", "echo 3 >three")))
+    result = await do(m1, RunCommands("/w", ("echo 1 >one", "exit 9", "echo 3 >three")))
     assert result.rc == 9
     assert "command 2 failed" in result.log
     assert tree(m1.file("/w")) == {"one": b"1\n"}
 
 
 async def test_our_failures_around_a_command_are_told_from_those_of_the_command(m1):
-    assert (await do(m1, Guest("/w", ("true",), {}, ("0" * 64,)))).output.strip() == OWN_FAILURE
-    for op in (Guest("/w", ("exit 66",)), RunScript("/w", "missing.sh")):
+    assert (await do(m1, RunCommands("/w", ("true",), {}, ("0" * 64,)))).output.strip() == OWN_FAILURE
+    for op in (RunCommands("/w", ("exit 66",)), RunScript("/w", "missing.sh")):
         result = await do(m1, op)
         assert (result.rc != 0, result.output) == (True, "")

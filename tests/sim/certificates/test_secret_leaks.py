@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from sealcluster.api import RETRY_ANNOTATION
-from sealcluster.core.ops import Claim, CleanHost, Guest, KubeadmInit, KubeadmJoin, RunScript
+from sealcluster.core.ops import Claim, CleanHost, KubeadmInit, KubeadmJoin, RunCommands, RunScript
 from sim.canaries import Canaries, MarkedCerts, Outlets, listening, machines, objects
 from simulator import clock, specs
 from simulator.management_plane import Plane
@@ -135,7 +135,7 @@ def test_the_scenario_used_every_secret(told):
     } <= names
     assert any(name.startswith("token") for name in names)
     assert len(told["out"].seen["logs"]) > 40
-    assert {type(job.op) for _, job in told["out"].jobs} >= {Claim, RunScript, Guest, KubeadmInit, KubeadmJoin, CleanHost}
+    assert {type(job.op) for _, job in told["out"].jobs} >= {Claim, RunScript, RunCommands, KubeadmInit, KubeadmJoin, CleanHost}
 
 
 def test_no_secret_is_seen_where_it_does_not_belong(told):
@@ -158,7 +158,7 @@ def test_only_what_an_image_needs_is_in_the_environment_of_its_scripts(told):
     for _, job in told["out"].jobs:
         for name, value in (getattr(job.op, "env", None) or {}).items():
             held = {w for n, w in told["words"].items() if w == value}
-            assert not held or (name == "registryPassword" and isinstance(job.op, RunScript | Guest)), (job.step, name)
+            assert not held or (name == "registryPassword" and isinstance(job.op, RunScript | RunCommands)), (job.step, name)
 
 
 def test_nothing_secret_is_left_after_the_deletion(told):

@@ -21,7 +21,7 @@ IMAGES = [
 @pytest.mark.thorough
 @pytest.mark.parametrize("how", ["its API server goes", "its link is cut", "and another operator comes"])
 def test_commands_that_run_are_not_run_elsewhere_beside_that(monkeypatch, how):
-    monkeypatch.setitem(timing.RANGES, "Guest", (120.0, 130.0))
+    monkeypatch.setitem(timing.RANGES, "RunCommands", (120.0, 130.0))
 
     async def scenario(sim):
         await sim.settled()
@@ -48,7 +48,7 @@ def test_commands_that_run_are_not_run_elsewhere_beside_that(monkeypatch, how):
 
 @pytest.mark.thorough
 def test_they_run_elsewhere_once_they_must_have_ended(monkeypatch):
-    monkeypatch.setitem(timing.RANGES, "Guest", (120.0, 130.0))
+    monkeypatch.setitem(timing.RANGES, "RunCommands", (120.0, 130.0))
 
     async def scenario(sim):
         await sim.settled()
@@ -69,7 +69,7 @@ def test_they_run_elsewhere_at_once_where_they_were_seen_to_fail(monkeypatch, ho
     carry_out = model.carry_out
 
     async def broken(execution):
-        if execution.kind == "Guest" and execution.machine.name == "m1":
+        if execution.kind == "RunCommands" and execution.machine.name == "m1":
             return JobResult(3, "no route", "", 1.0)
         return await carry_out(execution)
 

@@ -14,7 +14,6 @@ from sealcluster.core.ops import (
     EtcdMember,
     File,
     GenerateCSRs,
-    Guest,
     HoldAddress,
     InstallCertificates,
     KeepManifests,
@@ -22,6 +21,7 @@ from sealcluster.core.ops import (
     Reboot,
     RestartPods,
     RestoreManifests,
+    RunCommands,
     RunScript,
     StartUnits,
     WriteBalancer,
@@ -119,8 +119,8 @@ async def write_registries(run: Execution, op: WriteRegistries) -> None:
     await put_files(run, op)
 
 
-@simulates(Guest, seconds=(1.0, 15.0))
-async def guest(run: Execution, op: Guest) -> None:
+@simulates(RunCommands, seconds=(1.0, 15.0))
+async def run_commands(run: Execution, op: RunCommands) -> None:
     """Unpack an application image and run its commands. Stops at the first one that fails."""
     if op.fresh:
         run.machine.files.remove(op.workdir)

@@ -9,8 +9,8 @@ from dataclasses import replace
 import yaml
 
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.inspection import COMPONENTS, Change, ForeignNode, HostInspection
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.core.look import COMPONENTS, Change, ForeignNode, Look
 from sealcluster.core.ops import PrepareConversion, RefreshImages, ReleaseHost
 from sealcluster.host.forecast import CONTAINERD, KUBELET_FLAGS, Forecast
 from simulator.model import certificate_texts, content_ops, etc_hosts, kubeadm
@@ -44,14 +44,14 @@ def disown(model: Model, cluster_id: str, network: dict[str, str]) -> None:
         model.pods.sync(machine, model.now())
 
 
-def look(model: Model, machine: Machine, facts: HostFacts) -> Look:
+def inspect(model: Model, machine: Machine, facts: HostFacts) -> HostInspection:
     """What the script that looks at a host prints."""
     kube, authority = model.control_planes.of(machine), machine.files.sha256(f"{PKI}/ca.crt") or ""
     forecast = Forecast(machine.former_files, (UNIT, CONTAINERD))
     packages = (
         (Change("packages/removal", obstacle=f"{machine.needs_containerd} depends on containerd.io"),) if machine.needs_containerd else ()
     )
-    host = Look(facts, authority, changes=(*forecast.changes(), *packages), carried_flags=forecast.carried_flags)
+    host = HostInspection(facts, authority, changes=(*forecast.changes(), *packages), carried_flags=forecast.carried_flags)
     if kube is None or "kube-apiserver.yaml" not in facts.manifests:
         return host
     model.control_planes.sync_nodes(kube, model.now())
@@ -63,7 +63,7 @@ def look(model: Model, machine: Machine, facts: HostFacts) -> Look:
         chains=("ca.crt",) if machine.files.text(f"{PKI}/ca.crt").count("BEGIN CERTIFICATE") > 1 else (),
         keys={path: digest for path in OWN_FILES if (digest := machine.files.sha256(path))},
         api_names=frozenset(certificates["apiserver"]["sans"]),
-        lives=tuple((each["begins"], each["expires"]) for each in certificates.values()),
+        certificate_lifetimes=tuple((each["begins"], each["expires"]) for each in certificates.values()),
         manifests=pods,
         rendered=pods,
         nodes=tuple(ForeignNode(n.name, m.address, m.machine_id, n.version, "containerd://1.7.0", n.ready) for n, m in hosts),

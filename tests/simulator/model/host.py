@@ -11,7 +11,7 @@ from pathlib import Path
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import Outcome
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
@@ -145,10 +145,10 @@ class ModelHost:
                 await asyncio.sleep(PROBE_TIMEOUT)
             return facts
 
-    async def look(self) -> Look:
+    async def inspect(self) -> HostInspection:
         """Describe a host of a foreign cluster."""
         facts = await self.facts(FactsQuery(etcd=True, certificates=True))
-        return foreign.look(self.model, await self._connect("facts"), facts)
+        return foreign.inspect(self.model, await self._connect("facts"), facts)
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start the job, or attach to it, and wait for its result."""

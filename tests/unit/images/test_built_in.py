@@ -99,7 +99,7 @@ async def test_flannel_is_a_pod_network_that_names_its_images(mirrored: ImageSet
 
 
 async def test_the_archive_is_the_same_image(mirrored: ImageSettings, tmp_path: Path) -> None:
-    async with opened(mirrored) as service, service.workshop("k", ANONYMOUS) as shop:
+    async with opened(mirrored) as service, service.build_context("k", ANONYMOUS) as shop:
         await export.save(shop, {KUBERNETES: await export.built_in(shop, KUBERNETES, ["amd64", "arm64"])}, tmp_path / "k.tar")
     for arch in ("amd64", "arm64"):
         imported = await build(mirrored, f"oci-archive:{tmp_path}/k.tar", "other", arch)

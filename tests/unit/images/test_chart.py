@@ -106,7 +106,7 @@ async def test_a_chart_that_was_published_again_is_refused(upstream, mirrored):
 
 
 async def test_a_bundle_serves_a_chart_without_any_source(upstream, mirrored, tmp_path):
-    async with opened(mirrored) as service, service.workshop("web", ANONYMOUS) as shop:
+    async with opened(mirrored) as service, service.build_context("web", ANONYMOUS) as shop:
         (saved,) = await export.save(shop, await export.collect(shop, INDEXED, ["amd64"]), tmp_path / "site.tar")
     upstream.requests.clear()
     site = replace(mirrored, mirror=Mirror.parse([str(tmp_path / "site.tar")]))

@@ -31,7 +31,7 @@ def build(upstream, mirrored, tmp_path, warnings):
         for path, text in content.items():
             (tmp_path / "app" / path).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / "app" / path).write_text(text)
-        async with opened(mirrored) as service, service.workshop("app", ANONYMOUS) as shop:
+        async with opened(mirrored) as service, service.build_context("app", ANONYMOUS) as shop:
             return (await build_directory(shop, tmp_path / "app", "app", ["amd64"], [], warnings.append))["amd64"]
 
     return run

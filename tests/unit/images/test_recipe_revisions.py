@@ -33,7 +33,7 @@ def etcd_tags(info: ImageInfo) -> set[str]:
 
 
 async def problems(settings: ImageSettings, arch: str) -> list[str]:
-    async with opened(settings) as service, service.workshop("check", ANONYMOUS) as shop:
+    async with opened(settings) as service, service.build_context("check", ANONYMOUS) as shop:
         return [finding.source for finding in await check_sources(shop, 0, [KUBERNETES], [arch]) if finding.problem]
 
 
@@ -89,7 +89,7 @@ async def test_the_check_notices_an_image_that_the_build_refuses(upstream: Upstr
 
 async def test_one_revision_for_several_images_gives_each_what_it_has(mirrored: ImageSettings) -> None:
     ref, beyond = "flannel:v0.28.11", max(revisions(name)[-1] for name in NAMES)
-    async with opened(mirrored) as service, service.workshop("bundle", ANONYMOUS) as shop:
+    async with opened(mirrored) as service, service.build_context("bundle", ANONYMOUS) as shop:
         assert await export.collect(shop, ref, ["amd64"], beyond) == await export.collect(shop, ref, ["amd64"])
         assert await export.collect(shop, ref, ["amd64"], 1) != await export.collect(shop, ref, ["amd64"])
         with pytest.raises(UnsupportedImage, match=f"recipe {beyond + 1} of the built-in image flannel"):

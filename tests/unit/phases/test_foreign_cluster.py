@@ -11,10 +11,10 @@ from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.cli.output import differences
 from sealcluster.core.facts import EtcdFacts, HostFacts, ObservedMember, Owner
+from sealcluster.core.inspection import COMPONENTS, Change, ForeignNode, HostInspection, Runtime
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.core.look import COMPONENTS, Change, ForeignNode, Look, Runtime
 from sealcluster.host.forecast import CONTAINERD, Forecast
-from sealcluster.host.look import parse_look
+from sealcluster.host.inspection import parse_inspection
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments
 from sealcluster.rules.adoption.differences import Outcome, Target
@@ -50,7 +50,7 @@ def cluster(stored=None, facts=None, node=NODE, api_server=None, **more):
         pod_images={f"{name}.yaml": f"registry.k8s.io/{name}:v1.30.3" for name in COMPONENTS},
         etcd=EtcdFacts("1", "1", healthy=True, members=(ObservedMember("1", "m1", learner=False),)),
     )
-    look = Look(
+    look = HostInspection(
         replace(usual, **facts or {}),
         keys=dict.fromkeys(OWN_FILES, "digest"),
         manifests={**pods, "kube-apiserver": api_server or pod()},
@@ -71,7 +71,7 @@ RESTORED_BY_HAND = pod(
 
 def parsed(**sections):
     text = "".join(f"\n=mark {title.replace('_', '-').replace('0', ' 0')}\n{content}" for title, content in {**sections, "end": ""}.items())
-    return parse_look(text.encode(), "mark", cluster().first.facts)
+    return parse_inspection(text.encode(), "mark", cluster().first.facts)
 
 
 def test_a_healthy_cluster_has_no_findings_and_keeps_its_settings():

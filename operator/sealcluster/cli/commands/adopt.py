@@ -23,7 +23,7 @@ from sealcluster.cli.output import differences, preflight_table
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError
-from sealcluster.core.look import ForeignNode, Look, Runtime
+from sealcluster.core.inspection import ForeignNode, HostInspection, Runtime
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
 
@@ -80,20 +80,20 @@ async def _look(context: Context, request: Request) -> ForeignCluster:
     resolve, slots = await target_resolver(cluster, management), asyncio.Semaphore(MAX_PARALLEL)
     async with context.environment.connect(context.common.root, records.settings()) as connections:
         hosts = connections.ports(management).hosts
-        first = await hosts.host(await resolve(cluster.spec.hosts[0])).look()
+        first = await hosts.host(await resolve(cluster.spec.hosts[0])).inspect()
 
-        async def look_at(node: ForeignNode) -> Look | str:
+        async def inspect_host(node: ForeignNode) -> HostInspection | str:
             if node.machine_id == first.facts.machine_id:
                 return first
             try:
                 async with slots:
-                    return await hosts.host(await resolve(_reach(cluster, node))).look()
+                    return await hosts.host(await resolve(_reach(cluster, node))).inspect()
             except SealError as error:
                 return error.message
 
-        looks = await asyncio.gather(*map(look_at, first.nodes))
+        inspections = await asyncio.gather(*map(inspect_host, first.nodes))
     state = (await management.load_state())[0]
-    by_name = {node.name: look for node, look in zip(first.nodes, looks, strict=True)}
+    by_name = {node.name: inspection for node, inspection in zip(first.nodes, inspections, strict=True)}
     return ForeignCluster(first, by_name, context.environment.now(), state.cluster_id if state else "")
 
 
@@ -105,11 +105,11 @@ def _reach(cluster: SealCluster, node: ForeignNode) -> Host:
 
 def _host(node: ForeignNode, cluster: ForeignCluster, given: dict[str, Any]) -> dict[str, Any]:
     """Returns the entry of spec.hosts. `given`: how the user reaches the first host."""
-    look = cluster.hosts[node.name]
-    roles = ["control-plane" if look.is_control_plane else "worker", *(["registry"] if look.serves_registry else [])]
+    inspection = cluster.hosts[node.name]
+    roles = ["control-plane" if inspection.is_control_plane else "worker", *(["registry"] if inspection.serves_registry else [])]
     host: dict[str, Any] = {"name": node.name, "address": node.address, "roles": roles}
-    if (look.runtime.root, look.runtime.snapshotter) != (Runtime().root, Runtime().snapshotter):
-        host["env"] = {"criData": look.runtime.root, "criSnapshotter": look.runtime.snapshotter}
-    if look is not cluster.first:
+    if (inspection.runtime.root, inspection.runtime.snapshotter) != (Runtime().root, Runtime().snapshotter):
+        host["env"] = {"criData": inspection.runtime.root, "criSnapshotter": inspection.runtime.snapshotter}
+    if inspection is not cluster.first:
         return host
     return {**given, **host, "address": given["address"], **({"nodeIP": node.address} if given["address"] != node.address else {})}

@@ -163,7 +163,7 @@ class RunScript(Op):
 
 @operation(script="op_guest", repeatable=False, secrets={"env": secret_values}, unit="")
 @dataclass(frozen=True, slots=True)
-class Guest(Op):
+class RunCommands(Op):
     """Unpack the parts of an image into `workdir` and run the image's commands in order. Stops at the first one that fails.
 
     Not idempotent: the commands may do anything.

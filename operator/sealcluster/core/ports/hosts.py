@@ -11,7 +11,7 @@ from typing import Protocol
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.identity import Identity
-from sealcluster.core.look import Look
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ops import Job, JobResult
@@ -152,7 +152,7 @@ class HostPort(Protocol):
         """Observe the host in one round trip, without changing anything."""
         ...
 
-    async def look(self) -> Look:
+    async def inspect(self) -> HostInspection:
         """Describe a host of a cluster that another tool has made, without changing anything."""
         ...
 

@@ -22,7 +22,7 @@ from typing import BinaryIO, cast
 
 from sealcluster.core.images import ImageInfo, RegistryTree
 from sealcluster.images import cluster_image
-from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.errors import DigestMismatch
 from sealcluster.images.layers.decompress import Span
 from sealcluster.images.layers.parts import Content, PartWriter
@@ -58,19 +58,19 @@ class Blueprint:
     """Large executable files, by a path below a directory."""
 
 
-async def assemble(shop: Workshop, blueprint: Blueprint) -> ImageInfo:
+async def assemble(build: BuildContext, blueprint: Blueprint) -> ImageInfo:
     """Write the image's parts, manifest and record to the store."""
     try:
         async with asyncio.TaskGroup() as group:
-            registry_layer = group.create_task(shop.run(write_registry_layer, cast(BinaryIO, _Nowhere()), blueprint.registry, shop.store))
-            files_layer, content = await shop.run(_write_parts, shop, blueprint)
+            registry_layer = group.create_task(build.run(write_registry_layer, cast(BinaryIO, _Nowhere()), blueprint.registry, build.store))
+            files_layer, content = await build.run(_write_parts, build, blueprint)
     except BaseExceptionGroup as errors:
         raise errors.exceptions[0] from None
     directories = {path.partition("/")[0] for path in blueprint.programs}
     layers = [*(Descriptor(part.digest, part.size) for part in content.parts if part.name in directories), files_layer]
     if blueprint.registry.blobs:
         layers.append(registry_layer.result())
-    return await shop.run(_describe, shop.store, blueprint, layers, replace(content, registry=blueprint.registry))
+    return await build.run(_describe, build.store, blueprint, layers, replace(content, registry=blueprint.registry))
 
 
 def write_registry_layer(out: BinaryIO, registry: RegistryTree, store: ContentStore, expected: Descriptor | None = None) -> Descriptor:
@@ -127,14 +127,14 @@ def _directories(paths: Iterable[str]) -> Iterable[str]:
         yield from ("/".join(names[:end]) for end in range(1, len(names)))
 
 
-def _write_parts(shop: Workshop, blueprint: Blueprint) -> tuple[Descriptor, Content]:
-    shop.make_room(sum(content.stat().st_size for content, _ in blueprint.files.values() if isinstance(content, Path)))
-    with shop.store.scratch() as scratch:
+def _write_parts(build: BuildContext, blueprint: Blueprint) -> tuple[Descriptor, Content]:
+    build.make_room(sum(content.stat().st_size for content, _ in blueprint.files.values() if isinstance(content, Path)))
+    with build.store.scratch() as scratch:
         with scratch.open("wb") as out:
             files = _write_layer(out, blueprint.files)
-        shop.store.adopt(scratch, files.digest, files.size)
-    layers = [Layer(shop.store.path(files.digest), 0, files.size)]
-    tree = unpack(layers, shop.limits, blueprint.ref)
+        build.store.adopt(scratch, files.digest, files.size)
+    layers = [Layer(build.store.path(files.digest), 0, files.size)]
+    tree = unpack(layers, build.limits, blueprint.ref)
     numbers = {path: number for number, path in enumerate(dict.fromkeys(span.path for span in blueprint.programs.values()), start=1)}
     layers += [Layer(path, 0, path.stat().st_size) for path in numbers]
     for path, span in blueprint.programs.items():
@@ -143,7 +143,7 @@ def _write_parts(shop: Workshop, blueprint: Blueprint) -> tuple[Descriptor, Cont
         for name in names:
             directory = cast(Directory, directory.children.setdefault(name, Directory()))
         directory.children[last] = File(EXECUTABLE, numbers[span.path], span.offset, span.size)
-    return files, PartWriter(tree, layers, shop.store, shop.limits, blueprint.ref, shop.make_room).write(shop.meter.report)
+    return files, PartWriter(tree, layers, build.store, build.limits, blueprint.ref, build.make_room).write(build.meter.report)
 
 
 def _describe(store: ContentStore, blueprint: Blueprint, layers: Sequence[Descriptor], content: Content) -> ImageInfo:

@@ -19,10 +19,10 @@ from sealcluster.core.digest import digest
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.objects import field_at, printable
 from sealcluster.images.assembly.assemble import PLAIN, Blueprint, assemble
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.containers import container_reference, find_containers, pull_containers, registry_tree
 from sealcluster.images.assembly.helm import helm_program, render_chart
 from sealcluster.images.assembly.scan import Findings
-from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt, ImageNotFound, InvalidReference, TooLarge
 from sealcluster.images.manifest import Descriptor, load_json
@@ -49,53 +49,53 @@ class _Place:
     version: str
 
 
-async def chart_image(shop: Workshop, ref: str, arch: str, wanted: str, origin: Origin) -> ImageInfo:
+async def chart_image(build: BuildContext, ref: str, arch: str, wanted: str, origin: Origin) -> ImageInfo:
     """Return the image from the store, or else build it. `wanted` is the digest that a cluster recorded: no other image will do."""
     scan = origin.scan or ChartScan()
 
     def key(meaning: str) -> str:
         # What one user was allowed to pull must not become available to another.
-        how = digest(meaning or repr((scan.values, scan.images, scan.excluded)), repr(sorted(shop.auth.auths.items())))
-        return records.resolution_key(shop.store, f"{ref} {how}", arch, None)
+        how = digest(meaning or repr((scan.values, scan.images, scan.excluded)), repr(sorted(build.auth.auths.items())))
+        return records.resolution_key(build.store, f"{ref} {how}", arch, None)
 
-    if known := await shop.run(lambda: records.load_resolution(shop.store, key(wanted))):
+    if known := await build.run(lambda: records.load_resolution(build.store, key(wanted))):
         return known
-    info = await build_chart(shop, ref, arch, origin)
+    info = await build_chart(build, ref, arch, origin)
     if wanted not in ("", info.digest):
         raise DigestMismatch(
             f"building {ref}: its sources give {info.digest}, but this cluster uses {wanted}",
             remedy="the chart was published again under the same version; set another version in spec.images",
         )
     for meaning in {wanted, info.digest}:
-        await shop.run(lambda text: records.save_resolution(shop.store, key(text), hex_of(info.digest)), meaning)
+        await build.run(lambda text: records.save_resolution(build.store, key(text), hex_of(info.digest)), meaning)
     return info
 
 
-async def build_chart(shop: Workshop, ref: str, arch: str, origin: Origin) -> ImageInfo:
+async def build_chart(build: BuildContext, ref: str, arch: str, origin: Origin) -> ImageInfo:
     """Build the image of a chart. With recorded inputs, it has just the container images that it had."""
     place = _place(ref)
-    foreign = replace(shop, sources=shop.sources.for_users())
-    shop.meter.report("downloading the chart")
+    foreign = replace(build, sources=build.sources.for_users())
+    build.meter.report("downloading the chart")
     packed = await download_chart(foreign, ref)
-    labels = {"sealos.io.type": "application", ADD_ON: "true", SUPPORTED_KUBERNETES: await shop.run(_constraint, packed, ref)}
+    labels = {"sealos.io.type": "application", ADD_ON: "true", SUPPORTED_KUBERNETES: await build.run(_constraint, packed, ref)}
     if origin.inputs:
         references = [source for source in origin.inputs if source not in (ref, _UNPACKED_SOURCE)]
         labels[UNPACKED] = origin.inputs.get(_UNPACKED_SOURCE, "")
     else:
-        references, lacking = await _scan(shop, place, packed, origin.scan or ChartScan())
+        references, lacking = await _scan(build, place, packed, origin.scan or ChartScan())
         labels[UNPACKED] = printable(", ".join(lacking))
     containers = await find_containers(foreign, references, arch, origin.inputs)
     await pull_containers(foreign, containers, arch)
     inputs = [Input(place.name, place.version, ref, f"sha256:{hashlib.sha256(packed).hexdigest()}"), *(each.input for each in containers)]
     inputs += [Input("not packed", "", _UNPACKED_SOURCE, labels[UNPACKED])] if labels[UNPACKED] else []
     files = {_PACKED: (packed, PLAIN), BUILT_FROM: (built_from(inputs), PLAIN)}
-    return await assemble(shop, Blueprint(ref, arch, labels, {}, (), files, registry_tree(containers)))
+    return await assemble(build, Blueprint(ref, arch, labels, {}, (), files, registry_tree(containers)))
 
 
-async def download_chart(shop: Workshop, ref: str) -> bytes:
+async def download_chart(build: BuildContext, ref: str) -> bytes:
     """Return the archive of the chart `chart:REPOSITORY/NAME:VERSION`."""
     place = _place(ref)
-    return await (_from_registry if place.repository.startswith("oci://") else _from_index)(shop, place)
+    return await (_from_registry if place.repository.startswith("oci://") else _from_index)(build, place)
 
 
 def _place(ref: str) -> _Place:
@@ -107,10 +107,10 @@ def _place(ref: str) -> _Place:
     return _Place(*found.groups())
 
 
-async def _from_index(shop: Workshop, place: _Place) -> bytes:
+async def _from_index(build: BuildContext, place: _Place) -> bytes:
     """Download a chart from a repository with an index.yaml."""
     address = f"{place.repository}/index.yaml"
-    entries = await shop.run(_entries, await shop.sources.read_url(address, shop.auth, _MAX_INDEX), place, address)
+    entries = await build.run(_entries, await build.sources.read_url(address, build.auth, _MAX_INDEX), place, address)
     entry = next((each for each in entries if str(each.get("version")).lstrip("v") == place.version.lstrip("v")), None)
     urls = entry.get("urls") if entry is not None else None
     if entry is None or not isinstance(urls, list) or not urls:
@@ -120,8 +120,8 @@ async def _from_index(shop: Workshop, place: _Place) -> bytes:
     url = urljoin(address, str(urls[0]))
     if url.startswith("oci://"):
         repository, _, last = url.rpartition("/")
-        return await _from_registry(shop, _Place(repository, last.partition(":")[0], last.partition(":")[2] or place.version))
-    packed = await shop.sources.read_url(url, shop.auth, _MAX_CHART)
+        return await _from_registry(build, _Place(repository, last.partition(":")[0], last.partition(":")[2] or place.version))
+    packed = await build.sources.read_url(url, build.auth, _MAX_CHART)
     if entry.get("digest") and hashlib.sha256(packed).hexdigest() != str(entry["digest"]).removeprefix("sha256:"):
         raise DigestMismatch(f"pulling the chart {place.name}: it does not have the digest that {address} states")
     return packed
@@ -139,10 +139,10 @@ def _entries(index: bytes, place: _Place, address: str) -> list[Mapping[str, obj
     return [each for each in entries if isinstance(each, dict)] if isinstance(entries, list) else []
 
 
-async def _from_registry(shop: Workshop, place: _Place) -> bytes:
+async def _from_registry(build: BuildContext, place: _Place) -> bytes:
     """Download a chart from an OCI registry. Tags cannot have a plus sign."""
     ref = container_reference(f"{place.repository.removeprefix('oci://')}/{place.name}:{place.version.replace('+', '_')}")
-    _, data = await shop.sources.manifest(ref, ref.tag, shop.auth)
+    _, data = await build.sources.manifest(ref, ref.tag, build.auth)
     match load_json(data, f"the manifest of {ref}"):
         case {"layers": list(layers)}:
             layer = next((each for each in layers if field_at(each, "mediaType") == _CHART_LAYER), None)
@@ -153,9 +153,9 @@ async def _from_registry(shop: Workshop, place: _Place) -> bytes:
     if not 0 < layer["size"] <= _MAX_CHART:
         raise TooLarge(f"pulling {ref}: the chart is larger than {_MAX_CHART >> 20} MiB")
     blob = Descriptor(hex_of(layer["digest"]), layer["size"])
-    await shop.run(shop.store.hold, blob.digest)
-    await shop.sources.blob(ref, blob, shop.auth, lambda _: None)
-    return await shop.run(shop.store.path(blob.digest).read_bytes)
+    await build.run(build.store.hold, blob.digest)
+    await build.sources.blob(ref, blob, build.auth, lambda _: None)
+    return await build.run(build.store.path(blob.digest).read_bytes)
 
 
 def _constraint(packed: bytes, ref: str) -> str:
@@ -167,14 +167,14 @@ def _constraint(packed: bytes, ref: str) -> str:
         raise ImageCorrupt(f"reading {ref}: it has no readable Chart.yaml") from None
 
 
-async def _scan(shop: Workshop, place: _Place, packed: bytes, scan: ChartScan) -> tuple[list[str], dict[str, str]]:
+async def _scan(build: BuildContext, place: _Place, packed: bytes, scan: ChartScan) -> tuple[list[str], dict[str, str]]:
     """Render the chart, and return the container images to pack and those that it only mentions."""
     findings, release = Findings(), re.sub(r"[^a-z0-9]+", "-", place.name.lower()).strip("-")[:53]
     with tempfile.TemporaryDirectory() as scratch:
-        await shop.run(_write_for_helm, Path(scratch), packed, scan.values)
-        async with helm_program(shop) as helm:
+        await build.run(_write_for_helm, Path(scratch), packed, scan.values)
+        async with helm_program(build) as helm:
             text = await render_chart(helm, Path(scratch), Chart(release, "chart.tgz", release, ("values.json",)), scan.kubernetes)
-    await shop.run(findings.scan, text, f"the chart {place.name}")
+    await build.run(findings.scan, text, f"the chart {place.name}")
     return findings.references(scan.images, scan.excluded, f"{Registry().domain}:{Registry().port}")
 
 

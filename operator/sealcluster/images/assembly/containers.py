@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sealcluster.core.builtin import Input
 from sealcluster.core.images import Part, RegistryTree
-from sealcluster.images.assembly.workshop import Workshop, in_order, together
+from sealcluster.images.assembly.build_context import BuildContext, in_order, together
 from sealcluster.images.errors import ImageCollision, ImageCorrupt, ImageNotFound, InvalidReference
 from sealcluster.images.manifest import (
     MANIFEST_TYPES,
@@ -63,22 +63,22 @@ def container_reference(text: str) -> RegistryReference:
     return ref
 
 
-async def find_containers(shop: Workshop, references: Sequence[str], arch: str, pins: Mapping[str, str]) -> list[Container]:
+async def find_containers(build: BuildContext, references: Sequence[str], arch: str, pins: Mapping[str, str]) -> list[Container]:
     """Return the images without pulling their layers. `pins`: the digests to take in place of what tags name now, by reference."""
     refs = sorted({container_reference(text) for text in references}, key=str)
-    containers = await in_order(find_container(shop, ref, arch, pins.get(str(ref), "")) for ref in refs)
+    containers = await in_order(find_container(build, ref, arch, pins.get(str(ref), "")) for ref in refs)
     _refuse_collisions(containers)
     return containers
 
 
-async def find_container(shop: Workshop, ref: RegistryReference, arch: str, pin: str = "") -> Container:
+async def find_container(build: BuildContext, ref: RegistryReference, arch: str, pin: str = "") -> Container:
     """Return one image without pulling its layers."""
     wanted, what = pin or ref.tag_or_digest, str(ref)
     documents: list[Descriptor] = []
     platform_known = bool(pin)
     for _ in range(_INDEX_DEPTH):
         try:
-            digest, data = await shop.sources.manifest(ref, wanted, shop.auth)
+            digest, data = await build.sources.manifest(ref, wanted, build.auth)
         except ImageNotFound as error:
             if not pin:
                 raise
@@ -88,48 +88,48 @@ async def find_container(shop: Workshop, ref: RegistryReference, arch: str, pin:
             ) from error
         document = load_json(data, f"the manifest of {what}")
         if ref.digest or not is_index(document):
-            await shop.run(shop.store.put, data)
+            await build.run(build.store.put, data)
             documents.append(Descriptor(digest, len(data)))
         if not is_index(document):
-            manifest = parse_manifest(document, shop.limits, what)
+            manifest = parse_manifest(document, build.limits, what)
             return Container(ref, manifest, document.get("mediaType") or MANIFEST_TYPES[0], tuple(documents), platform_known)
         platform_known = True
         wanted = f"sha256:{select_platform(document, arch, what).digest}"
     raise ImageCorrupt(f"pulling {what}: indexes are nested more than {_INDEX_DEPTH} levels deep")
 
 
-async def find_first_container(shop: Workshop, references: Sequence[str], arch: str) -> Container:
+async def find_first_container(build: BuildContext, references: Sequence[str], arch: str) -> Container:
     """Return the first of these images that the source has. Raises ImageNotFound if it has none."""
     for text in references[:-1]:
         with suppress(ImageNotFound):  # the last one raises it
-            return await find_container(shop, container_reference(text), arch)
-    return await find_container(shop, container_reference(references[-1]), arch)
+            return await find_container(build, container_reference(text), arch)
+    return await find_container(build, container_reference(references[-1]), arch)
 
 
-async def pull_containers(shop: Workshop, containers: Sequence[Container], arch: str) -> None:
+async def pull_containers(build: BuildContext, containers: Sequence[Container], arch: str) -> None:
     """Pull the blobs that the store lacks, and check that the images are for this architecture."""
     owners = {blob: container.ref for container in containers for blob in container.blobs}
-    missing = await shop.run(lambda: [blob for blob in owners if not shop.store.hold(blob.digest, blob.size)])
+    missing = await build.run(lambda: [blob for blob in owners if not build.store.hold(blob.digest, blob.size)])
     size = sum(blob.size for blob in missing)
-    shop.meter.expect_more(size)
-    await shop.run(shop.make_room, size)
+    build.meter.expect_more(size)
+    await build.run(build.make_room, size)
 
     async def pull(blob: Descriptor) -> None:
-        async with shop.downloads:
-            await shop.sources.blob(owners[blob], blob, shop.auth, shop.meter.add)
+        async with build.downloads:
+            await build.sources.blob(owners[blob], blob, build.auth, build.meter.add)
 
     await together(pull(blob) for blob in missing)
     for container in containers:
-        await check_configuration(shop, container, arch)
+        await check_configuration(build, container, arch)
 
 
-async def check_configuration(shop: Workshop, container: Container, arch: str) -> None:
+async def check_configuration(build: BuildContext, container: Container, arch: str) -> None:
     """Raise an error if the image's configuration, which must be in the store, is unreadable or for another platform.
 
     An index counts more, as for container runtimes: cross-compiled images often state the architecture of their builder.
     """
     what = str(container.ref)
-    text = await shop.run(shop.store.path(container.manifest.config.digest).read_bytes)
+    text = await build.run(build.store.path(container.manifest.config.digest).read_bytes)
     config = parse_config(load_json(text, f"the configuration of {what}"), what)
     if not container.platform_known:
         check_platform(config, arch, what)

@@ -16,11 +16,11 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.objects import field_at
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.containers import find_containers, pull_containers, registry_tree
 from sealcluster.images.assembly.helm import helm_program, render_chart
 from sealcluster.images.assembly.image_file import ImageFile
 from sealcluster.images.assembly.scan import Findings, documents_of
-from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.cluster_image import label
 from sealcluster.images.errors import InvalidReference
 from sealcluster.images.layers.parts import TEMPLATE_SUFFIX
@@ -39,10 +39,10 @@ _FOREIGN = {
 
 
 async def build_directory(
-    shop: Workshop, directory: Path, name: str, architectures: Sequence[str], leave_out: Collection[Path], warn: Callable[[str], None]
+    build: BuildContext, directory: Path, name: str, architectures: Sequence[str], leave_out: Collection[Path], warn: Callable[[str], None]
 ) -> dict[str, ImageInfo]:
     """Return the image by architecture. `leave_out`: files that are no part of it, such as the archive that is being written."""
-    paths, settings = await shop.run(_read, directory, leave_out)
+    paths, settings = await build.run(_read, directory, leave_out)
     charts = charts_in(paths)
     labels = dict(settings.labels)
     if not label(labels, "type"):
@@ -50,19 +50,19 @@ async def build_directory(
     cmd = _commands(directory, paths, charts, labels) if settings.cmd is None else settings.cmd
     if settings.cmd is None and cmd:
         labels.setdefault(ADD_ON, "true")
-    findings = await shop.run(_scan_manifests, paths, settings.env)
-    await _scan_charts(shop, directory, paths, settings.env, findings)
+    findings = await build.run(_scan_manifests, paths, settings.env)
+    await _scan_charts(build, directory, paths, settings.env, findings)
     references, lacking = findings.references(settings.images, settings.exclude, f"{Registry().domain}:{Registry().port}")
     for text, file in lacking.items():
         warn(f"{file} names the image {text[:200]!a}, which is not packed; if pods need it, list it under images in image.yaml")
-    files = await shop.run(lambda: {path: (file, EXECUTABLE if file.stat().st_mode & 0o100 else PLAIN) for path, file in paths.items()})
+    files = await build.run(lambda: {path: (file, EXECUTABLE if file.stat().st_mode & 0o100 else PLAIN) for path, file in paths.items()})
     images = {}
     for arch in architectures:
-        containers = await find_containers(shop, references, arch, {})
-        await pull_containers(shop, containers, arch)
+        containers = await find_containers(build, references, arch, {})
+        await pull_containers(build, containers, arch)
         listed = built_from(container.input for container in containers), PLAIN
         blueprint = Blueprint(name, arch, labels, settings.env, cmd, {**files, BUILT_FROM: listed}, registry_tree(containers))
-        images[arch] = await assemble(shop, blueprint)
+        images[arch] = await assemble(build, blueprint)
     return images
 
 
@@ -133,15 +133,15 @@ def _scan_manifests(paths: Mapping[str, Path], env: Mapping[str, str]) -> Findin
     return findings
 
 
-async def _scan_charts(shop: Workshop, directory: Path, paths: Mapping[str, Path], env: Mapping[str, str], findings: Findings) -> None:
+async def _scan_charts(build: BuildContext, directory: Path, paths: Mapping[str, Path], env: Mapping[str, str], findings: Findings) -> None:
     charts = charts_in(paths)
     if not charts:
         return
     with tempfile.TemporaryDirectory() as scratch:
-        async with helm_program(shop) as helm:
+        async with helm_program(build) as helm:
             for chart in charts:
-                ready = await shop.run(_with_rendered_values, chart, paths, env, Path(scratch))
-                await shop.run(findings.scan, await render_chart(helm, directory, ready), str(directory / chart.path))
+                ready = await build.run(_with_rendered_values, chart, paths, env, Path(scratch))
+                await build.run(findings.scan, await render_chart(helm, directory, ready), str(directory / chart.path))
 
 
 def _with_rendered_values(chart: Chart, paths: Mapping[str, Path], env: Mapping[str, str], scratch: Path) -> Chart:

@@ -11,8 +11,8 @@ from sealcluster.core.builtin import Origin, is_built_in, is_chart
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly.archive_writer import StoredImage, stored_image, write_archive
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.containers import find_container, pull_containers
-from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.builder import built_in_image
 from sealcluster.images.builtin.recipe import revision_up_to
 from sealcluster.images.errors import ArchMismatch, ImageCorrupt, InvalidReference
@@ -39,65 +39,67 @@ def listing(images: Images) -> list[Saved]:
     return [Saved(name, arch, f"sha256:{image.manifest.digest}") for name, each in images.items() for arch, image in each.items()]
 
 
-async def save(shop: Workshop, images: Images, target: Path) -> list[Saved]:
+async def save(build: BuildContext, images: Images, target: Path) -> list[Saved]:
     """Write images to an archive."""
-    shop.meter.report(f"writing {target}")
-    await shop.run(write_archive, target, images, shop.store)
+    build.meter.report(f"writing {target}")
+    await build.run(write_archive, target, images, build.store)
     return listing(images)
 
 
-async def collect(shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0) -> Images:
+async def collect(build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0) -> Images:
     """Return the images that a reference names. Without architectures: all that an archive has, else amd64."""
     if is_built_in(ref):
-        return {ref: await built_in(shop, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref))}
+        return {ref: await built_in(build, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref))}
     if is_chart(ref):
         from sealcluster.images.assembly.chart import build_chart  # noqa: PLC0415 - it loads the models, which built-in images do without
 
         wanted = architectures or ARCHITECTURES[:1]
-        return {ref: {arch: await assembled(shop, await build_chart(shop, ref, arch, Origin())) for arch in wanted}}
+        return {ref: {arch: await assembled(build, await build_chart(build, ref, arch, Origin())) for arch in wanted}}
     reference = parse_reference(ref)
     if isinstance(reference, ArchiveReference):
-        return await shop.run(_from_archive, shop, reference, architectures)
-    return {ref: {arch: await _from_registry(shop, reference, arch) for arch in architectures or ARCHITECTURES[:1]}}
+        return await build.run(_from_archive, build, reference, architectures)
+    return {ref: {arch: await _from_registry(build, reference, arch) for arch in architectures or ARCHITECTURES[:1]}}
 
 
-async def built_in(shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0) -> dict[str, StoredImage]:
+async def built_in(build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0) -> dict[str, StoredImage]:
     """Return a built-in image by architecture."""
     images = {}
     for arch in architectures:
-        info = await built_in_image(shop, ref, arch, "", Origin(recipe))
-        image = await shop.run(stored_image, shop.store, info, shop.limits)
+        info = await built_in_image(build, ref, arch, "", Origin(recipe))
+        image = await build.run(stored_image, build.store, info, build.limits)
         # The store keeps what clusters need. What only an archive needs may have been collected.
-        images[arch] = image or await assembled(shop, await built_in_image(shop, ref, arch, "", Origin(recipe), again=True))
+        images[arch] = image or await assembled(build, await built_in_image(build, ref, arch, "", Origin(recipe), again=True))
     return images
 
 
-async def assembled(shop: Workshop, info: ImageInfo) -> StoredImage:
-    """Return an image that this workshop has just assembled."""
-    image = await shop.run(stored_image, shop.store, info, shop.limits)
+async def assembled(build: BuildContext, info: ImageInfo) -> StoredImage:
+    """Return an image that this build has just assembled."""
+    image = await build.run(stored_image, build.store, info, build.limits)
     if image is None:
-        raise ImageCorrupt(f"saving {info.ref}: files have vanished from the image store {shop.store.root}", remedy="run the command again")
+        raise ImageCorrupt(
+            f"saving {info.ref}: files have vanished from the image store {build.store.root}", remedy="run the command again"
+        )
     return image
 
 
-async def _from_registry(shop: Workshop, ref: RegistryReference, arch: str) -> StoredImage:
+async def _from_registry(build: BuildContext, ref: RegistryReference, arch: str) -> StoredImage:
     """The mirror does not apply, as it does not when a cluster pulls the same reference."""
-    direct = replace(shop, sources=shop.sources.without_mirror())
+    direct = replace(build, sources=build.sources.without_mirror())
     image = await find_container(direct, ref, arch)
     await pull_containers(direct, [image], arch)
     return StoredImage(image.documents[-1], image.media_type, dict.fromkeys(image.blobs))
 
 
-def _from_archive(shop: Workshop, ref: ArchiveReference, architectures: Sequence[str]) -> Images:
+def _from_archive(build: BuildContext, ref: ArchiveReference, architectures: Sequence[str]) -> Images:
     """Blocking."""
     if ref.kind != "oci-archive":
         raise InvalidReference(f"reading {ref}: only OCI archives can be copied", remedy="save the image as oci-archive")
     images: Images = {}
-    with uncompressed(find_archive(ref, None), shop.store, shop.limits, str(ref), Growth(shop.make_room)) as path:
-        archive = Archive(path, str(ref), shop.limits)
+    with uncompressed(find_archive(ref, None), build.store, build.limits, str(ref), Growth(build.make_room)) as path:
+        archive = Archive(path, str(ref), build.limits)
         for name in [ref.image] if ref.image else archive.names() or [""]:
             digests = _digests(archive, name, architectures)
-            images[name] = {arch: _ingest(shop, archive, digest, str(ref)) for arch, digest in digests.items()}
+            images[name] = {arch: _ingest(build, archive, digest, str(ref)) for arch, digest in digests.items()}
     return images
 
 
@@ -109,17 +111,17 @@ def _digests(archive: Archive, name: str, architectures: Sequence[str]) -> Mappi
     return found or {arch: archive.image("oci-archive", arch, name).digest for arch in architectures or ARCHITECTURES}
 
 
-def _ingest(shop: Workshop, archive: Archive, digest: str, what: str) -> StoredImage:
+def _ingest(build: BuildContext, archive: Archive, digest: str, what: str) -> StoredImage:
     def copy(digest: str) -> Descriptor:
         span = archive.blob_span(digest)
-        if not shop.store.hold(digest, span.size):
-            shop.make_room(span.size)
+        if not build.store.hold(digest, span.size):
+            build.make_room(span.size)
             with span.path.open("rb") as file:
-                shop.store.ingest(file, span.offset, span.size, digest, f"blob {digest[:12]} of {what}")
+                build.store.ingest(file, span.offset, span.size, digest, f"blob {digest[:12]} of {what}")
         return Descriptor(digest, span.size)
 
     own = copy(digest)
-    document = load_json(shop.store.path(digest).read_bytes(), what)
-    manifest = parse_manifest(document, shop.limits, what)
+    document = load_json(build.store.path(digest).read_bytes(), what)
+    manifest = parse_manifest(document, build.limits, what)
     blobs = [copy(blob.digest) for blob in (manifest.config, *manifest.layers)]
     return StoredImage(own, document.get("mediaType") or MANIFEST_TYPES[0], dict.fromkeys(blobs))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import ExitStack
 from pathlib import Path
 
-from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.builtin.recipe import Download
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt
 from sealcluster.images.layers.archive import uncompressed
@@ -16,24 +16,24 @@ from sealcluster.images.store.garbage_collector import Growth
 _NO_PROGRAMS = ("LICENSE", "README.md")
 
 
-async def fetch_programs(shop: Workshop, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
+async def fetch_programs(build: BuildContext, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
     """Return the places of a download's programs, by their path in the image. They are valid until `unpacked` is closed."""
-    if not await shop.run(lambda: shop.store.hold(digest) and shop.store.verify(digest)):
+    if not await build.run(lambda: build.store.hold(digest) and build.store.verify(digest)):
         try:
-            async with shop.downloads:
-                await shop.sources.download(download.url, digest, shop.meter.add, shop.meter.expect_more)
+            async with build.downloads:
+                await build.sources.download(download.url, digest, build.meter.add, build.meter.expect_more)
         except DigestMismatch as error:
             error.remedy = f"do not use this source until the file matches {download.checksum}; a mirror or proxy may have damaged it"
             raise
-        await shop.run(shop.make_room, 0)
-    return await shop.run(_programs, shop, download, shop.store.path(digest), unpacked)
+        await build.run(build.make_room, 0)
+    return await build.run(_programs, build, download, build.store.path(digest), unpacked)
 
 
-def _programs(shop: Workshop, download: Download, file: Path, unpacked: ExitStack) -> dict[str, Span]:
+def _programs(build: BuildContext, download: Download, file: Path, unpacked: ExitStack) -> dict[str, Span]:
     if "" in download.members:
         return {download.members[""]: Span(file, 0, file.stat().st_size)}
-    tar = unpacked.enter_context(uncompressed(file, shop.store, shop.limits, download.url, Growth(shop.make_room)))
-    members = _members(tar, download.url, shop.limits.entries)
+    tar = unpacked.enter_context(uncompressed(file, build.store, build.limits, download.url, Growth(build.make_room)))
+    members = _members(tar, download.url, build.limits.entries)
     found: dict[str, Span] = {}
     for member, path in download.members.items():
         if member == "*":

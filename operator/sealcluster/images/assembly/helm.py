@@ -13,8 +13,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.core.add_ons import Chart
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.files import fetch_programs
-from sealcluster.images.assembly.workshop import Workshop
 from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.images.errors import InvalidReference
 
@@ -25,7 +25,7 @@ _SECONDS = 300
 
 
 @asynccontextmanager
-async def helm_program(shop: Workshop) -> AsyncIterator[str]:
+async def helm_program(build: BuildContext) -> AsyncIterator[str]:
     """Yield the path of Helm."""
     if found := shutil.which("helm"):
         yield found
@@ -35,9 +35,9 @@ async def helm_program(shop: Workshop) -> AsyncIterator[str]:
     url, checksum, member = (text.replace("linux", sys.platform) for text in (linux.url, linux.checksum, *linux.members))
     download = replace(linux, url=url, checksum=checksum, members={member: "helm"})
     with ExitStack() as stack:
-        span = (await fetch_programs(shop, download, await shop.sources.checksum(checksum, url), stack))["helm"]
-        program = stack.enter_context(shop.store.scratch())
-        await shop.run(_extract, span.path, span.offset, span.size, program)
+        span = (await fetch_programs(build, download, await build.sources.checksum(checksum, url), stack))["helm"]
+        program = stack.enter_context(build.store.scratch())
+        await build.run(_extract, span.path, span.offset, span.size, program)
         yield str(program.absolute())
 
 

@@ -10,7 +10,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.images import RegistryTree
 from sealcluster.images.assembly.archive_writer import StoredImage, platform_index
 from sealcluster.images.assembly.assemble import write_registry_layer
-from sealcluster.images.assembly.workshop import Workshop, together
+from sealcluster.images.assembly.build_context import BuildContext, together
 from sealcluster.images.manifest import INDEX_TYPES, Descriptor
 from sealcluster.images.reference import RegistryReference
 from sealcluster.images.registry.credentials import credentials_for
@@ -19,24 +19,24 @@ if TYPE_CHECKING:
     from sealcluster.images.registry.client import RegistryClient
 
 
-async def push(shop: Workshop, registry: RegistryClient, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
+async def push(build: BuildContext, registry: RegistryClient, images: Mapping[str, StoredImage], target: RegistryReference) -> str:
     """Push the images of all architectures under one tag, and return the digest that it names. The tag comes last, when all else is there."""
-    credentials = credentials_for(shop.auth.auths, target)
+    credentials = credentials_for(build.auth.auths, target)
     blobs = {blob: tree for image in images.values() for blob, tree in image.blobs.items()}
-    shop.meter.expect_more(sum(blob.size for blob in blobs))
+    build.meter.expect_more(sum(blob.size for blob in blobs))
 
     async def send(blob: Descriptor, tree: RegistryTree | None) -> None:
-        async with shop.downloads:
+        async with build.downloads:
             if not await registry.has_blob(target, blob, credentials):
                 if tree is not None:
-                    await shop.run(_store_layer, shop, blob, tree)
+                    await build.run(_store_layer, build, blob, tree)
                 await registry.put_blob(target, blob, credentials)
-        shop.meter.add(blob.size)
+        build.meter.add(blob.size)
 
     try:
         await together(send(blob, tree) for blob, tree in blobs.items())
         for image in images.values():
-            data = await shop.run(shop.store.path(image.manifest.digest).read_bytes)
+            data = await build.run(build.store.path(image.manifest.digest).read_bytes)
             name = target.tag if len(images) == 1 else f"sha256:{image.manifest.digest}"
             await registry.put_manifest(target, name, image.media_type, data, credentials)
         if len(images) > 1:
@@ -47,9 +47,9 @@ async def push(shop: Workshop, registry: RegistryClient, images: Mapping[str, St
     return f"sha256:{hashlib.sha256(data).hexdigest()}"
 
 
-def _store_layer(shop: Workshop, blob: Descriptor, tree: RegistryTree) -> None:
-    shop.make_room(blob.size)
-    with shop.store.scratch() as scratch:
+def _store_layer(build: BuildContext, blob: Descriptor, tree: RegistryTree) -> None:
+    build.make_room(blob.size)
+    with build.store.scratch() as scratch:
         with scratch.open("wb") as out:
-            written = write_registry_layer(out, tree, shop.store, blob)
-        shop.store.adopt(scratch, written.digest, written.size)
+            written = write_registry_layer(out, tree, build.store, blob)
+        build.store.adopt(scratch, written.digest, written.size)

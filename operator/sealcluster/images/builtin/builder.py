@@ -15,10 +15,10 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Blueprint, assemble
+from sealcluster.images.assembly.build_context import BuildContext, in_order, together
 from sealcluster.images.assembly.chart import download_chart
 from sealcluster.images.assembly.containers import Container, find_containers, find_first_container, pull_containers, registry_tree
 from sealcluster.images.assembly.files import fetch_programs
-from sealcluster.images.assembly.workshop import Workshop, in_order, together
 from sealcluster.images.builtin import releases
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
 from sealcluster.images.builtin.recipe import Document, Download, Recipe, load_recipe
@@ -34,46 +34,46 @@ log = logging.getLogger(__name__)
 _CHANGED = "put the original file into a mirror; or ask for another version or recipe in spec.images, which updates the hosts"
 
 
-async def built_in_image(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin, *, again: bool = False) -> ImageInfo:
+async def built_in_image(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin, *, again: bool = False) -> ImageInfo:
     """Return the image from the store, or else build it. `digest` is what a cluster recorded: no other image will do."""
-    if not again and (known := await known_image(shop, ref, arch, digest, origin)):
+    if not again and (known := await known_image(build, ref, arch, digest, origin)):
         return known
     if arch not in ARCHITECTURES:
         raise ArchMismatch(f"building {ref}: there is no image for {arch[:20]!a}, only for {' and '.join(ARCHITECTURES)}")
     recipe = load_recipe(origin.recipe, ref)
     if recipe.name == OPERATOR:
-        info, complete = await build_operator(shop, recipe, ref, arch, origin.inputs), True
+        info, complete = await build_operator(build, recipe, ref, arch, origin.inputs), True
     else:
-        build = _Build(shop, recipe, ref, arch, origin.inputs)
-        info, complete = await build.run(), build.complete
+        recipe_build = _Build(build, recipe, ref, arch, origin.inputs)
+        info, complete = await recipe_build.run(), recipe_build.complete
     if digest not in ("", info.digest):
         raise DigestMismatch(
             f"building {ref}: recipe {origin.recipe} and the recorded inputs give {info.digest}, but this cluster uses {digest}",
             remedy="run the SealCluster that built the image, or name an archive of it as mirror; report this as a bug",
         )
     # An image that lacks something is kept only for those who ask for its digest: the source may have it next time.
-    await remember(shop, ref, arch, digest if complete else info.digest, origin, info)
+    await remember(build, ref, arch, digest if complete else info.digest, origin, info)
     return info
 
 
-async def known_image(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo | None:
+async def known_image(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo | None:
     """Return the image if the store has it. Releases never change, so no source is asked."""
-    return await shop.run(lambda: records.load_resolution(shop.store, _key(shop, ref, arch, digest, origin)))
+    return await build.run(lambda: records.load_resolution(build.store, _key(build, ref, arch, digest, origin)))
 
 
-async def remember(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin, info: ImageInfo) -> None:
+async def remember(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin, info: ImageInfo) -> None:
     """Let `known_image` find this image for the same request, and for its digest."""
 
     def save() -> None:
         for meaning in {digest, info.digest}:
-            records.save_resolution(shop.store, _key(shop, ref, arch, meaning, origin), hex_of(info.digest))
+            records.save_resolution(build.store, _key(build, ref, arch, meaning, origin), hex_of(info.digest))
 
-    await shop.run(save)
+    await build.run(save)
 
 
-async def read_document(shop: Workshop, document: Document) -> bytes:
+async def read_document(build: BuildContext, document: Document) -> bytes:
     """Download a manifest of upstream, and verify it."""
-    data = await shop.sources.read(document.url)
+    data = await build.sources.read(document.url)
     if hashlib.sha256(data).hexdigest() != document.sha256:
         raise DigestMismatch(
             f"pulling {document.url}: it differs from the file that the recipe names (sha256:{document.sha256})",
@@ -82,18 +82,18 @@ async def read_document(shop: Workshop, document: Document) -> bytes:
     return data
 
 
-def _key(shop: Workshop, ref: str, arch: str, digest: str, origin: Origin) -> str:
-    how = digest or f"{load_recipe(origin.recipe, ref).fingerprint()} {shop.sources.mirror}"
+def _key(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> str:
+    how = digest or f"{load_recipe(origin.recipe, ref).fingerprint()} {build.sources.mirror}"
     if not digest and ref.startswith(f"{OPERATOR}:"):
         how += f" {read_package().digest}"  # installations with the same version may share a store
-    return records.resolution_key(shop.store, f"built-in {ref} {how}", arch, None)
+    return records.resolution_key(build.store, f"built-in {ref} {how}", arch, None)
 
 
 class _Build:
     """One build of a built-in image. `pins`: the digests that the inputs must have, by source."""
 
-    def __init__(self, shop: Workshop, recipe: Recipe, ref: str, arch: str, pins: Mapping[str, str]) -> None:
-        self._shop, self._recipe, self._ref, self._arch, self._pins = shop, recipe, ref, arch, pins
+    def __init__(self, build: BuildContext, recipe: Recipe, ref: str, arch: str, pins: Mapping[str, str]) -> None:
+        self._build, self._recipe, self._ref, self._arch, self._pins = build, recipe, ref, arch, pins
         self._release = recipe.release(ref)
         self._downloads = recipe.downloads(ref, arch)
         self._inputs: list[Input] = []
@@ -107,8 +107,8 @@ class _Build:
 
     async def run(self) -> ImageInfo:
         """Build the image in the store."""
-        shop = self._shop
-        shop.meter.report("looking for the sources")
+        build = self._build
+        build.meter.report("looking for the sources")
         # Everything small comes first, so that a missing input is named before the large downloads begin.
         try:
             digests = await in_order(self._digest(download) for download in self._downloads)
@@ -118,7 +118,7 @@ class _Build:
                 await self._add_chart(chart)
         except ImageNotFound as error:
             if not self._pins:
-                await releases.refuse_unknown(shop, self._recipe, self._ref, self._arch, error)
+                await releases.refuse_unknown(build, self._recipe, self._ref, self._arch, error)
             raise
         self._inputs += [Input(d.name, d.version, d.url, f"sha256:{digest}") for d, digest in zip(self._downloads, digests, strict=True)]
         self._inputs += [container.input for container in containers]
@@ -130,13 +130,13 @@ class _Build:
 
             # Archives first: they are unpacked while the rest arrives.
             files = sorted(zip(self._downloads, digests, strict=True), key=lambda pair: "" in pair[0].members)
-            await together([*(fetch(*pair) for pair in files), pull_containers(shop, containers, self._arch)])
-            return await assemble(shop, await shop.run(self._blueprint, containers, programs))
+            await together([*(fetch(*pair) for pair in files), pull_containers(build, containers, self._arch)])
+            return await assemble(build, await build.run(self._blueprint, containers, programs))
 
     async def _digest(self, download: Download) -> str:
         if download.url in self._pins:
             return hex_of(self._pins[download.url])
-        return await self._shop.sources.checksum(download.checksum, download.url)
+        return await self._build.sources.checksum(download.checksum, download.url)
 
     async def _containers(self) -> list[Container]:
         named = self._recipe.containers(self._ref)
@@ -148,7 +148,7 @@ class _Build:
         else:
             self._env.update(named)
         references += await self._optional_references()
-        return await find_containers(self._shop, references, self._arch, self._pins)
+        return await find_containers(self._build, references, self._arch, self._pins)
 
     async def _optional_references(self) -> list[str]:
         """Return the optional container image if there is one. A rebuild takes just what the first build took."""
@@ -156,7 +156,7 @@ class _Build:
         if self._pins or not choices:
             return [text for text in choices if text in self._pins]
         try:
-            return [str((await find_first_container(self._shop, choices, self._arch)).ref)]
+            return [str((await find_first_container(self._build, choices, self._arch)).ref)]
         except ImageNotFound as error:
             log.warning("building %s without %s, which only upgrades need: %s", self._ref, choices[0], error.message)
             self.complete = False
@@ -165,7 +165,7 @@ class _Build:
     async def _constants(self) -> str:
         """Upstream publishes no checksum of a source file. It only selects tags, and the image records its digest."""
         address = constants_address(self._release)
-        data = await self._shop.sources.read(address)
+        data = await self._build.sources.read(address)
         digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
         if self._pins.get(address, digest) != digest:
             raise DigestMismatch(f"pulling {address}: it differs from the file that this cluster was built with", remedy=_CHANGED)
@@ -173,12 +173,12 @@ class _Build:
         return data.decode(errors="replace")
 
     async def _add_document(self, document: Document) -> None:
-        self._documents[document.path] = await read_document(self._shop, document)
+        self._documents[document.path] = await read_document(self._build, document)
         self._inputs.append(Input(document.url.rpartition("/")[2], self._release, document.url, f"sha256:{document.sha256}"))
 
     async def _add_chart(self, chart: str) -> None:
         """Download the chart by its tag, like a container image, and record its digest."""
-        data = await download_chart(self._shop, chart)
+        data = await download_chart(self._build, chart)
         digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
         if self._pins.get(chart, digest) != digest:
             raise DigestMismatch(f"pulling {chart}: it differs from the chart that this cluster was built with", remedy=_CHANGED)
@@ -187,7 +187,7 @@ class _Build:
 
     async def _fetch(self, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
         try:
-            return await fetch_programs(self._shop, download, digest, unpacked)
+            return await fetch_programs(self._build, download, digest, unpacked)
         except DigestMismatch as error:
             if download.url not in self._pins:
                 raise

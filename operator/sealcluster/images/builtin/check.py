@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from sealcluster.api.built_in import ADD_ONS, OPERATOR
 from sealcluster.core.builtin import DEFAULT_NETWORK, KUBERNETES, newest_release
 from sealcluster.core.errors import SealError
+from sealcluster.images.assembly.build_context import BuildContext, together
 from sealcluster.images.assembly.chart import download_chart
 from sealcluster.images.assembly.containers import check_configuration, find_first_container
-from sealcluster.images.assembly.workshop import Workshop, together
 from sealcluster.images.builtin import releases
 from sealcluster.images.builtin.builder import read_document
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
@@ -28,30 +28,30 @@ class Finding:
     remedy: str = ""
 
 
-async def check_sources(shop: Workshop, revision: int, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
+async def check_sources(build: BuildContext, revision: int, refs: Sequence[str], architectures: Sequence[str]) -> list[Finding]:
     """Return a finding for each source, also after one has failed. Without names: the newest Kubernetes, Flannel, all add-ons and the operator."""
     findings = []
     names = list(refs)
     if not refs:
-        findings.append(await _finding(releases.stable_address(), _add_newest(shop, names)))
+        findings.append(await _finding(releases.stable_address(), _add_newest(build, names)))
         names += [DEFAULT_NETWORK, *(newest_release(name) for name in (*ADD_ONS, OPERATOR))]
     for ref in names:
         recipe = load_recipe(revision_up_to(revision, ref), ref)
         containers = list(recipe.containers(ref).values())
         if ref.startswith(f"{KUBERNETES}:"):
             release = recipe.release(ref)
-            findings.append(await _finding(constants_address(release), _add_kubeadm_images(shop, release, containers)))
-        files = [_finding(download.url, _file(shop, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
-        files += [_finding(document.url, read_document(shop, document)) for document in recipe.documents()]
+            findings.append(await _finding(constants_address(release), _add_kubeadm_images(build, release, containers)))
+        files = [_finding(download.url, _file(build, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
+        files += [_finding(document.url, read_document(build, document)) for document in recipe.documents()]
         if chart := recipe.chart(ref):
-            files.append(_finding(chart, download_chart(shop, chart)))
+            files.append(_finding(chart, download_chart(build, chart)))
         if recipe.name == OPERATOR:
             addresses = dict.fromkeys(wheel.address for arch in architectures for wheel in locked_wheels(arch))
-            files += [_finding(address, _wheel(shop, address)) for address in addresses]
+            files += [_finding(address, _wheel(build, address)) for address in addresses]
         wanted: list[Sequence[str]] = [[text] for text in containers]
         if optional := recipe.optional_container(ref):
             wanted.append(optional)
-        images = [_finding(f"{choices[0]} ({arch})", _container(shop, choices, arch)) for arch in architectures for choices in wanted]
+        images = [_finding(f"{choices[0]} ({arch})", _container(build, choices, arch)) for arch in architectures for choices in wanted]
         findings += await together([*files, *images])
     return findings
 
@@ -64,31 +64,31 @@ async def _finding(source: str, check: Awaitable[object]) -> Finding:
     return Finding(source)
 
 
-async def _add_newest(shop: Workshop, names: list[str]) -> None:
-    version = await releases.stable(shop.sources)
+async def _add_newest(build: BuildContext, names: list[str]) -> None:
+    version = await releases.stable(build.sources)
     if not version:
         raise ImageNotFound(f"reading {releases.stable_address()}: there is no such file", remedy="name the version to check")
     names.append(f"{KUBERNETES}:{version}")
 
 
-async def _add_kubeadm_images(shop: Workshop, release: str, containers: list[str]) -> None:
-    constants = await shop.sources.read(constants_address(release))
+async def _add_kubeadm_images(build: BuildContext, release: str, containers: list[str]) -> None:
+    constants = await build.sources.read(constants_address(release))
     containers += kubeadm_images(release, constants.decode(errors="replace")).references
 
 
-async def _file(shop: Workshop, download: Download) -> None:
-    await shop.sources.checksum(download.checksum, download.url)
-    await shop.sources.probe(download.url)
+async def _file(build: BuildContext, download: Download) -> None:
+    await build.sources.checksum(download.checksum, download.url)
+    await build.sources.probe(download.url)
 
 
-async def _wheel(shop: Workshop, address: str) -> None:
-    async with shop.downloads:
-        await shop.sources.probe(address)
+async def _wheel(build: BuildContext, address: str) -> None:
+    async with build.downloads:
+        await build.sources.probe(address)
 
 
-async def _container(shop: Workshop, choices: Sequence[str], arch: str) -> None:
+async def _container(build: BuildContext, choices: Sequence[str], arch: str) -> None:
     """Registries send blobs from other hosts than manifests, and a firewall may block only those. So the smallest blob is pulled too."""
-    container = await find_first_container(shop, choices, arch)
-    await shop.run(shop.store.hold, container.manifest.config.digest)
-    await shop.sources.blob(container.ref, container.manifest.config, shop.auth, lambda _: None)
-    await check_configuration(shop, container, arch)
+    container = await find_first_container(build, choices, arch)
+    await build.run(build.store.hold, container.manifest.config.digest)
+    await build.sources.blob(container.ref, container.manifest.config, build.auth, lambda _: None)
+    await check_configuration(build, container, arch)

@@ -7,9 +7,9 @@ import re
 from sealcluster.core.builtin import KUBERNETES
 from sealcluster.core.images import version_numbers
 from sealcluster.core.upgrade_path import minor
+from sealcluster.images.assembly.build_context import BuildContext, in_order
 from sealcluster.images.assembly.containers import container_reference
 from sealcluster.images.assembly.sources import Sources
-from sealcluster.images.assembly.workshop import Workshop, in_order
 from sealcluster.images.builtin.recipe import Recipe
 from sealcluster.images.errors import ImageCorrupt, ImageNotFound
 
@@ -45,22 +45,22 @@ async def earlier_patches(sources: Sources, recipe: Recipe, ref: str) -> dict[st
     return {minor(version): f"{KUBERNETES}:{version}" for version in found if version}
 
 
-async def refuse_unknown(shop: Workshop, recipe: Recipe, ref: str, arch: str, error: ImageNotFound) -> None:
+async def refuse_unknown(build: BuildContext, recipe: Recipe, ref: str, arch: str, error: ImageNotFound) -> None:
     """Raise an error with the nearest releases if the cause of `error` is that there is no such release."""
     name, _, version = ref.partition(":")
     if "releases" in recipe.sources:  # they are known to exist, so only the mirror lacks it
         return
     if name == KUBERNETES:
-        if await _exists(shop.sources, recipe.downloads(ref, arch)[0].checksum):
+        if await _exists(build.sources, recipe.downloads(ref, arch)[0].checksum):
             return
-        patch = await stable(shop.sources, minor(version))
+        patch = await stable(build.sources, minor(version))
         if version_numbers(patch) >= version_numbers(version):
             return  # patches have no gaps, so only the mirror lacks it
-        known = [patch, await stable(shop.sources)]
+        known = [patch, await stable(build.sources)]
     else:
         main = container_reference(next(iter(recipe.containers(ref).values())))
         try:
-            known = _neighbours(version, await shop.sources.tags(main, shop.auth))
+            known = _neighbours(version, await build.sources.tags(main, build.auth))
         except ImageNotFound:
             return
     nearest = [other for other in dict.fromkeys(known) if other]

@@ -15,8 +15,8 @@ from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
 from sealcluster.core.images import ImageInfo
 from sealcluster.images.assembly import image_file
 from sealcluster.images.assembly.assemble import CONFIG_TYPE, LAYER_TYPE, PLAIN, Blueprint, assemble, canonical, descriptor
+from sealcluster.images.assembly.build_context import BuildContext, together
 from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree
-from sealcluster.images.assembly.workshop import Workshop, together
 from sealcluster.images.builtin.recipe import Recipe
 from sealcluster.images.errors import DigestMismatch
 from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, Manifest, parse_config
@@ -35,36 +35,36 @@ _ROOM = 128 << 20
 """Bytes that the wheels and the new layers take at most."""
 
 
-async def build_operator(shop: Workshop, recipe: Recipe, ref: str, arch: str, pins: Mapping[str, str]) -> ImageInfo:
+async def build_operator(build: BuildContext, recipe: Recipe, ref: str, arch: str, pins: Mapping[str, str]) -> ImageInfo:
     """Build the image in the store. `pins`: the digests that the inputs must have, by source."""
-    version, package = recipe.release(ref), await shop.run(read_package)
+    version, package = recipe.release(ref), await build.run(read_package)
     own = Input(OPERATOR, version, _PACKAGE, f"sha256:{package.digest}")
     if pins.get(_PACKAGE, own.digest) != own.digest:
         raise DigestMismatch(
             f"building {ref}: this cluster got it from a SealCluster with the same version, but other files",
             remedy=f"run that SealCluster, or name an archive as mirror that it has written with `sealcluster image build {ref}`",
         )
-    shop.meter.report("looking for the sources")
-    (python,) = await find_containers(shop, list(recipe.containers(ref).values()), arch, pins)
+    build.meter.report("looking for the sources")
+    (python,) = await find_containers(build, list(recipe.containers(ref).values()), arch, pins)
     wheels = locked_wheels(arch)
-    await shop.run(shop.make_room, _ROOM)
-    await together([pull_containers(shop, [python], arch), *(_download(shop, wheel) for wheel in wheels)])
-    shop.meter.report("assembling the operator's image")
-    contents = (layers.system_entries(), layers.wheel_entries(shop.store.path(w.sha256) for w in wheels), layers.own_entries(package))
-    added = [await shop.run(layers.write_layer, shop.store, entries) for entries in contents]
+    await build.run(build.make_room, _ROOM)
+    await together([pull_containers(build, [python], arch), *(_download(build, wheel) for wheel in wheels)])
+    build.meter.report("assembling the operator's image")
+    contents = (layers.system_entries(), layers.wheel_entries(build.store.path(w.sha256) for w in wheels), layers.own_entries(package))
+    added = [await build.run(layers.write_layer, build.store, entries) for entries in contents]
     name = RegistryReference(_NO_REGISTRY, REPOSITORY, _tag(version, package, recipe))
-    container = await shop.run(_container, shop.store, name, python, added, version, arch)
+    container = await build.run(_container, build.store, name, python, added, version, arch)
 
     chart = with_image(package.chart, f"{name.registry}/{name.repository}", name.tag)
     files = {f"charts/{OPERATOR}/{path}": (data, PLAIN) for path, data in chart.items()}
     files[BUILT_FROM] = built_from([own, python.input]), PLAIN
     labels = {
-        **(await shop.run(image_file.read_image_file, recipe.files(ref)[image_file.NAME])).labels,
+        **(await build.run(image_file.read_image_file, recipe.files(ref)[image_file.NAME])).labels,
         "version": f"v{version}",
         RECIPE: str(recipe.revision),
         SUPPORTED_KUBERNETES: recipe.supported_kubernetes(ref),
     }
-    return await assemble(shop, Blueprint(ref, arch, labels, {}, (), files, registry_tree([container])))
+    return await assemble(build, Blueprint(ref, arch, labels, {}, (), files, registry_tree([container])))
 
 
 def _tag(version: str, package: Package, recipe: Recipe) -> str:
@@ -73,12 +73,12 @@ def _tag(version: str, package: Package, recipe: Recipe) -> str:
     return f"{version}-{content[:12]}"
 
 
-async def _download(shop: Workshop, wheel: Wheel) -> None:
-    if await shop.run(lambda: shop.store.hold(wheel.sha256) and shop.store.verify(wheel.sha256)):
+async def _download(build: BuildContext, wheel: Wheel) -> None:
+    if await build.run(lambda: build.store.hold(wheel.sha256) and build.store.verify(wheel.sha256)):
         return
     try:
-        async with shop.downloads:
-            await shop.sources.download(wheel.address, wheel.sha256, shop.meter.add, shop.meter.expect_more)
+        async with build.downloads:
+            await build.sources.download(wheel.address, wheel.sha256, build.meter.add, build.meter.expect_more)
     except DigestMismatch as error:
         error.remedy = "check that no mirror or proxy has changed the wheel, or answers with a page of its own"
         raise

@@ -14,7 +14,7 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress
 from sealcluster.images.assembly.archive_writer import StoredImage
 from sealcluster.images.assembly.assemble import LAYER_TYPE, canonical, damaged, descriptor
-from sealcluster.images.assembly.workshop import Workshop
+from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import UnsupportedImage
 from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, load_json, parse_manifest
@@ -43,25 +43,25 @@ class Operator:
 
 
 async def operator_parts(
-    service: ImageService, shop: Workshop, ref: str, architectures: Sequence[str], recipe: int = 0, progress: Progress | None = None
+    service: ImageService, build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0, progress: Progress | None = None
 ) -> Operator:
     """Return the parts of a built-in image `sealcluster:vX.Y.Z`, which comes from the store, a bundle or its sources."""
-    infos = [await service.resolve(OPERATOR, ref, arch, shop.auth, progress, origin=Origin(recipe)) for arch in architectures]
-    images = {info.arch: await shop.run(_container, shop, info) for info in infos}
+    infos = [await service.resolve(OPERATOR, ref, arch, build.auth, progress, origin=Origin(recipe)) for arch in architectures]
+    images = {info.arch: await build.run(_container, build, info) for info in infos}
     (part,) = (part for part in infos[0].parts if part.name == "charts")
     async with service.open_part(part.digest) as path:
         with path.open("rb") as file:
-            files = await shop.run(tar_files, file, lambda name: name.startswith(f"{CHARTS}/"), ref)
+            files = await build.run(tar_files, file, lambda name: name.startswith(f"{CHARTS}/"), ref)
     chart = {name.removeprefix(f"{CHARTS}/"): data for name, data in files.items()}
     return Operator(infos[0].version.removeprefix("v"), images, chart)
 
 
-async def push_operator(service: ImageService, shop: Workshop, operator: Operator, registry: str) -> list[str]:
+async def push_operator(service: ImageService, build: BuildContext, operator: Operator, registry: str) -> list[str]:
     """Push the image, and then a chart that names it by its digest. Return the references of both, with their digests."""
     image, chart = (place_in(registry, repository, operator.version) for repository in (REPOSITORY, CHARTS))
-    image_digest = await service.push(shop, operator.images, image)
+    image_digest = await service.push(build, operator.images, image)
     files = with_image(operator.chart, f"{image.registry}/{image.repository}", digest=image_digest)
-    chart_digest = await service.push(shop, {"": await shop.run(chart_artifact, shop.store, files)}, chart)
+    chart_digest = await service.push(build, {"": await build.run(chart_artifact, build.store, files)}, chart)
     return [f"{image}@{image_digest}", f"{chart}@{chart_digest}"]
 
 
@@ -85,27 +85,27 @@ def chart_artifact(store: ContentStore, chart: Mapping[str, bytes]) -> StoredIma
     return StoredImage(_put(store, canonical(manifest)), MANIFEST_TYPES[0], dict.fromkeys((config, archive)))
 
 
-def _container(shop: Workshop, info: ImageInfo) -> StoredImage:
+def _container(build: BuildContext, info: ImageInfo) -> StoredImage:
     """Return the container image with all layers compressed, because nodes pull it over the network. Its ID stays the same. Blocking."""
     if len(info.registry.manifests) != 1:
         raise UnsupportedImage(f"reading {info.ref}: it does not have the operator's container image", remedy="write the bundle again")
-    if broken := [blob.digest for blob in info.registry.blobs if not shop.store.verify(blob.digest)]:
-        raise damaged(shop.store, broken)
-    document = load_json(shop.store.path(info.registry.manifests[0][0]).read_bytes(), info.ref)
-    document["layers"] = [_compressed(shop, layer) if layer["mediaType"] == LAYER_TYPE else layer for layer in document["layers"]]
-    manifest = parse_manifest(document, shop.limits, info.ref)
-    return StoredImage(_put(shop.store, canonical(document)), MANIFEST_TYPES[0], dict.fromkeys((manifest.config, *manifest.layers)))
+    if broken := [blob.digest for blob in info.registry.blobs if not build.store.verify(blob.digest)]:
+        raise damaged(build.store, broken)
+    document = load_json(build.store.path(info.registry.manifests[0][0]).read_bytes(), info.ref)
+    document["layers"] = [_compressed(build, layer) if layer["mediaType"] == LAYER_TYPE else layer for layer in document["layers"]]
+    manifest = parse_manifest(document, build.limits, info.ref)
+    return StoredImage(_put(build.store, canonical(document)), MANIFEST_TYPES[0], dict.fromkeys((manifest.config, *manifest.layers)))
 
 
-def _compressed(shop: Workshop, layer: Mapping[str, object]) -> dict[str, object]:
-    plain = shop.store.path(hex_of(str(layer["digest"])))
-    shop.make_room(plain.stat().st_size)
-    with shop.store.scratch() as scratch:
+def _compressed(build: BuildContext, layer: Mapping[str, object]) -> dict[str, object]:
+    plain = build.store.path(hex_of(str(layer["digest"])))
+    build.make_room(plain.stat().st_size)
+    with build.store.scratch() as scratch:
         with plain.open("rb") as source, scratch.open("wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as target:
             shutil.copyfileobj(source, target, 1 << 20)
         with scratch.open("rb") as file:
             blob = Descriptor(hashlib.file_digest(file, "sha256").hexdigest(), file.tell())
-        shop.store.adopt(scratch, blob.digest, blob.size)
+        build.store.adopt(scratch, blob.digest, blob.size)
     return descriptor(f"{LAYER_TYPE}+gzip", blob)
 
 

@@ -17,7 +17,7 @@ from sealcluster.core.add_ons import ADD_ON, Chart, Inventory, holds_data, inven
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.objects import DEFINITION, Object, ObjectId, annotation, condition, field_at, reason_not_ready, tracking_tool
-from sealcluster.core.ops import Guest, Job
+from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.ports import Workload
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
@@ -188,7 +188,7 @@ class AddOnChange:
         await executor.refresh(self.host)  # the executor attaches to a job that it sees running
         await executor.send(self.host, sorted(await executor.missing(self.host, parts)), self.context.progress)
         workdir = paths.application(self.view.name, self.name)
-        op = Guest(workdir, tuple(commands), {"HOME": workdir}, parts, add_on.files, fresh=True)
+        op = RunCommands(workdir, tuple(commands), {"HOME": workdir}, parts, add_on.files, fresh=True)
         await executor.run(
             self.host, Job(add_on_job(self.name), digest(add_on.digest, purpose), op, timeout=TIMEOUT), reason=Reason.ADD_ON_FAILED
         )

@@ -14,14 +14,14 @@ from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 
 async def prepare(context: Context, view: ClusterView, host: HostView) -> None:
     """Look at the host and prepare it, unless nothing is left to do. Raises TerminalError, with nothing touched, if a difference stops it."""
-    seen = await context.executor.look(host.name)
+    seen = await context.executor.inspect(host.name)
     if seen.error:
         raise TransientError(f"asking the API on {host.name}: {seen.error}", reason=Reason.CONTROL_PLANE_UNHEALTHY, host=host.name)
-    look = still_foreign(view, host, seen)
-    if error := refusal(host_obstacles(view, ForeignCluster(look, {host.name: look}, view.now)), "converting the host"):
+    inspection = still_foreign(view, host, seen)
+    if error := refusal(host_obstacles(view, ForeignCluster(inspection, {host.name: inspection}, view.now)), "converting the host"):
         raise error
-    if look.carried_flags or needs_preparation(view, host):
-        await context.executor.run(host.name, prepare_job(view, host, look.carried_flags), reason=Reason.HOST_CHANGE_FAILED)
+    if inspection.carried_flags or needs_preparation(view, host):
+        await context.executor.run(host.name, prepare_job(view, host, inspection.carried_flags), reason=Reason.HOST_CHANGE_FAILED)
 
 
 async def convert(context: Context, host: HostView, job: Job) -> None:

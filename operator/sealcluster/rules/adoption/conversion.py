@@ -10,8 +10,8 @@ from sealcluster.api import ACCEPT_ANNOTATION, Network, Reason
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
+from sealcluster.core.inspection import HostInspection
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, SETTINGS_JOB, UPGRADE_JOB
-from sealcluster.core.look import Look
 from sealcluster.core.ops import Job, PrepareConversion
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
@@ -49,8 +49,8 @@ def obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
 def host_obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
     """The differences that stop the conversion of these hosts."""
     yield from cluster.obstacles(target(view))
-    for name, look in cluster.hosts.items():
-        yield from _runtime(view, view.hosts[name], look)
+    for name, inspection in cluster.hosts.items():
+        yield from _runtime(view, view.hosts[name], inspection)
 
 
 def target(view: ClusterView) -> Target:
@@ -70,23 +70,23 @@ def rewritten_by_kubeadm(host: HostView) -> bool:
     return host.facts is not None and not host.facts.journal.keys().isdisjoint((ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB))
 
 
-def still_foreign(view: ClusterView, host: HostView, look: Look) -> Look:
+def still_foreign(view: ClusterView, host: HostView, inspection: HostInspection) -> HostInspection:
     """Return the look without what kubeadm has rewritten from the spec, or what cannot be compared any more for that reason."""
     if any(map(rewritten_by_kubeadm, view.control_plane)):
-        look = replace(look, documents={})
-    return replace(look, kubelet_config="") if rewritten_by_kubeadm(host) else look
+        inspection = replace(inspection, documents={})
+    return replace(inspection, kubelet_config="") if rewritten_by_kubeadm(host) else inspection
 
 
-def _runtime(view: ClusterView, host: HostView, look: Look) -> Iterator[Check]:
+def _runtime(view: ClusterView, host: HostView, inspection: HostInspection) -> Iterator[Check]:
     env = host_env(view, host)
-    for name, has in (("criData", look.runtime.root), ("criSnapshotter", look.runtime.snapshotter)):
+    for name, has in (("criData", inspection.runtime.root), ("criSnapshotter", inspection.runtime.snapshotter)):
         would = env.get(name, has)
         same = would == has or (would, has) == ("auto", "overlayfs")
         yield judged("runtime", not same and f"containerd would lose its data ({has})", f"set {name}: {has} in the host's env", host.name)
 
 
 def _registry(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
-    serving = [name for name, look in cluster.hosts.items() if look.serves_registry]
+    serving = [name for name, inspection in cluster.hosts.items() if inspection.serves_registry]
     for host in view.registry_hosts:
         if serving and host.name not in serving:
             yield judged("registry", f"the images in the registry on {serving[0]} would be lost", f"give {serving[0]} the role registry")

@@ -8,7 +8,7 @@ from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from sealcluster.api import ACCEPT_ANNOTATION
-from sealcluster.core.look import Change, Look
+from sealcluster.core.inspection import Change, HostInspection
 from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, names_a_host, stored
 from sealcluster.render.kubeadm.inputs import ClusterInputs
 from sealcluster.render.kubeadm_changes import Documents, kubelet_changes, pod_changes, stored_changes
@@ -123,33 +123,33 @@ class Target(NamedTuple):
     """The value of the annotation."""
 
 
-def differences(first: Look, hosts: Mapping[str, Look], target: Target) -> Iterator[Difference]:
+def differences(first: HostInspection, hosts: Mapping[str, HostInspection], target: Target) -> Iterator[Difference]:
     """Yield all differences of these hosts, and of the documents that `first` has read. Raises FieldError."""
     then = Documents.of(target.inputs)
-    control_plane = [look for look in hosts.values() if look.is_control_plane and look.documents]
+    control_plane = [inspection for inspection in hosts.values() if inspection.is_control_plane and inspection.documents]
     for change in stored_changes(first, then):
         yield judge("", change, target)
     if names_a_host(target.inputs.endpoint_domain, first):
         yield judge(
             "", Change(f"names/{target.inputs.endpoint_domain}", obstacle="every host would point this name of a host elsewhere"), target
         )
-    for name, look in hosts.items():
-        changes = [*look.changes, *kubelet_changes(look, stored(first, "kubelet"), then), *_surroundings(look, target)]
-        changes += pod_changes(look, control_plane, then) if look in control_plane else ()
+    for name, inspection in hosts.items():
+        changes = [*inspection.changes, *kubelet_changes(inspection, stored(first, "kubelet"), then), *_surroundings(inspection, target)]
+        changes += pod_changes(inspection, control_plane, then) if inspection in control_plane else ()
         yield from (judge(name, change, target) for change in changes)
-        for flag, _, value in (flag.partition("=") for flag in look.carried_flags):
+        for flag, _, value in (flag.partition("=") for flag in inspection.carried_flags):
             yield Difference(name, Change(f"kubelet/{flag}", value, value), Outcome.CARRIED_OVER)
 
 
-def _surroundings(look: Look, target: Target) -> Iterator[Change]:
+def _surroundings(inspection: HostInspection, target: Target) -> Iterator[Change]:
     """Yield the changes of the host's way to the API, and of what else is in the image's place."""
-    facts, port = look.facts, target.inputs.endpoint_port
+    facts, port = inspection.facts, target.inputs.endpoint_port
     if facts.kubelet_server not in ("", server := f"https://{target.inputs.endpoint}"):
         yield Change("kubelet/server", facts.kubelet_server, server)
-    gets_balancer = target.own_balancer and not look.is_control_plane and HAPROXY_MANIFEST not in facts.manifests
+    gets_balancer = target.own_balancer and not inspection.is_control_plane and HAPROXY_MANIFEST not in facts.manifests
     if gets_balancer and port in facts.listening:
         yield Change(f"ports/{port}", obstacle="another program listens at the port of the host's load balancer")
-    for path in look.obstacles:
+    for path in inspection.obstacles:
         yield Change(f"files/{path.lstrip('/')}", obstacle="the image needs its place")
 
 

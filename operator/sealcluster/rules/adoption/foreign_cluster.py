@@ -15,8 +15,8 @@ from sealcluster.api.network import Endpoint
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import VERSION, version_numbers
+from sealcluster.core.inspection import COMPONENTS, ForeignNode, HostInspection, shown
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.core.look import COMPONENTS, ForeignNode, Look, shown
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.renewal import SHARE
 from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, StaticPod, section, settings, stored
@@ -32,23 +32,23 @@ SHOWN = 8
 class ForeignCluster:
     """The looks at its hosts."""
 
-    first: Look
+    first: HostInspection
     """The control-plane host that tells which Nodes there are."""
-    looks: Mapping[str, Look | str]
+    inspections: Mapping[str, HostInspection | str]
     """By name of the Node; a text says why its host was not reached."""
     now: float
     cluster_id: str = ""
     """Of the SealCluster that adopts it."""
 
     @cached_property
-    def hosts(self) -> dict[str, Look]:
+    def hosts(self) -> dict[str, HostInspection]:
         """Those that were reached."""
-        return {name: look for name, look in self.looks.items() if isinstance(look, Look)}
+        return {name: inspection for name, inspection in self.inspections.items() if isinstance(inspection, HostInspection)}
 
     @cached_property
-    def control_plane(self) -> dict[str, Look]:
+    def control_plane(self) -> dict[str, HostInspection]:
         """Those with an API server."""
-        return {name: look for name, look in self.hosts.items() if look.is_control_plane}
+        return {name: inspection for name, inspection in self.hosts.items() if inspection.is_control_plane}
 
     @property
     def version(self) -> str:
@@ -96,29 +96,29 @@ class ForeignCluster:
             found += [*self._configuration(), *self._etcd(), *self._keys(), *self._versions()]
             if not any(check.blocks for check in found):
                 self.settings()
-                found += [check for name, look in self.control_plane.items() for check in self._control_plane_host(name, look)]
+                found += [check for name, inspection in self.control_plane.items() for check in self._control_plane_host(name, inspection)]
                 found += [check._replace(level=WARNING) for check in self.obstacles()]
         except FieldError as error:
             found.append(judged("settings", str(error), "correct it in the cluster"))
-        others = sorted({name for look in self.hosts.values() for name in look.others})
+        others = sorted({name for inspection in self.hosts.values() for name in inspection.others})
         remedy = "let only one tool change the cluster; a conversion removes packages, timers and sealos' services"
         found.append(judged("other-tools", others and f"another tool has left {some(others)}", remedy, level=WARNING))
         return [*found, judged("applications", value=some(self.first.applications))]
 
     def _host(self, node: ForeignNode) -> Iterator[Check]:
-        name, look = node.name, self.looks.get(node.name, "it is missing in spec.hosts")
-        if isinstance(look, str):
-            yield judged("ssh", f"not reached: {look}", "make it reachable, or remove its Node: kubectl delete node", name)
+        name, inspection = node.name, self.inspections.get(node.name, "it is missing in spec.hosts")
+        if isinstance(inspection, str):
+            yield judged("ssh", f"not reached: {inspection}", "make it reachable, or remove its Node: kubectl delete node", name)
             return
         same = [other.name for other in self.first.nodes if other.machine_id == node.machine_id and other is not node]
-        wrong = "another machine than its Node answers at this address" if look.facts.machine_id != node.machine_id else ""
+        wrong = "another machine than its Node answers at this address" if inspection.facts.machine_id != node.machine_id else ""
         remedy = "every host needs its own /etc/machine-id, and its kubelet a restart after a change"
         yield judged("ssh", wrong or (same and f"it has the machine ID of {some(same)}"), remedy, name, node.address)
-        owner = look.facts.owner
+        owner = inspection.facts.owner
         if owner is not None and owner.cluster_id != self.cluster_id:
             remedy = "manage it with that cluster's records, or bring them back with `sealcluster recover`"
             yield judged("owner", f"it belongs to the SealCluster with the ID {owner.cluster_id}", remedy, name)
-        if not look.facts.systemd:
+        if not inspection.facts.systemd:
             yield judged("systemd", "it does not run systemd", "remove its Node", name)
         other = not node.runtime.startswith("containerd://")
         yield judged("runtime", other and f"it runs {node.runtime}", "move the Node to containerd", name, node.runtime)
@@ -153,14 +153,14 @@ class ForeignCluster:
             yield judged("etcd", "etcd is external", "only etcd as a static pod on the control-plane hosts can be adopted")
             return
         members = self.first.facts.etcd.members if self.first.facts.etcd is not None else ()
-        ill = [name for name, look in self.control_plane.items() if not _same_healthy_etcd(look, self.first)]
+        ill = [name for name, inspection in self.control_plane.items() if not _same_healthy_etcd(inspection, self.first)]
         odd = sorted({m.name or m.id for m in members if not m.learner} ^ self.control_plane.keys()) or [
             m.name for m in members if m.learner
         ]
         wrong = f"etcd is not healthy on {some(ill)}" if ill else odd and f"etcd's voters and the control-plane hosts differ in {some(odd)}"
         yield judged("etcd", wrong, "repair or remove these members with etcdctl", value=f"{len(members)} members")
-        for name, look in self.control_plane.items():
-            pod = StaticPod.read(look.manifests, "etcd")
+        for name, inspection in self.control_plane.items():
+            pod = StaticPod.read(inspection.manifests, "etcd")
             for directory in (*pod.flags.get("data-dir", ()), *pod.flags.get("wal-dir", ())):
                 if (real := pod.on_host(directory)) != directory:
                     remedy = "use that path in etcd's flag and mountPath too, and as etcd.local.dataDir in the ConfigMap kubeadm-config"
@@ -169,12 +169,14 @@ class ForeignCluster:
                     )
 
     def _keys(self) -> Iterator[Check]:
-        missing = [f"{name}:{path}" for name, look in self.control_plane.items() for path in OWN_FILES if path not in look.keys]
-        differing = [name for name, look in self.control_plane.items() if look.keys != self.first.keys]
-        differing += [name for name, look in self.hosts.items() if look.authority != self.first.authority and name not in differing]
+        missing = [f"{name}:{path}" for name, inspection in self.control_plane.items() for path in OWN_FILES if path not in inspection.keys]
+        differing = [name for name, inspection in self.control_plane.items() if inspection.keys != self.first.keys]
+        differing += [
+            name for name, inspection in self.hosts.items() if inspection.authority != self.first.authority and name not in differing
+        ]
         if missing:
             text, remedy = f"the authority is external: missing are {some(missing)}", "put these files on every control-plane host"
-        elif chains := [f"{name}:{file}" for name, look in self.control_plane.items() for file in look.chains]:
+        elif chains := [f"{name}:{file}" for name, inspection in self.control_plane.items() for file in inspection.chains]:
             text = f"SealCluster cannot renew certificates with a chain: {some(chains)}"
             remedy = "let clients trust the cluster's own authority, and keep only the first certificate in these files, on workers too"
         elif not self.first.rsa_service_accounts:
@@ -184,7 +186,9 @@ class ForeignCluster:
         yield judged("authorities", text, remedy)
 
     def _versions(self) -> Iterator[Check]:
-        pods = {_version(look.facts.pod_images.get(f"{pod}.yaml", "")) for look in self.control_plane.values() for pod in COMPONENTS}
+        pods = {
+            _version(inspection.facts.pod_images.get(f"{pod}.yaml", "")) for inspection in self.control_plane.values() for pod in COMPONENTS
+        }
         pods.add(_version(str(stored(self.first, "cluster").get("kubernetesVersion", self.version))))
         behind = [node.name for node in self.first.nodes if version_numbers(node.version)[:2] != version_numbers(self.version)[:2]]
         remedy = "finish it with kubeadm upgrade"
@@ -196,19 +200,23 @@ class ForeignCluster:
             text = f"an upgrade is half done: the kubelet has another minor version on {some(behind)}" if behind else ""
         yield judged("version", text, remedy, value=self.version)
 
-    def _control_plane_host(self, name: str, look: Look) -> Iterator[Check]:
-        due = any(self.now >= begins + (ends - begins) * SHARE for begins, ends in look.lives)
+    def _control_plane_host(self, name: str, inspection: HostInspection) -> Iterator[Check]:
+        due = any(self.now >= begins + (ends - begins) * SHARE for begins, ends in inspection.certificate_lifetimes)
         text = "its certificates are renewed right after the adoption, which restarts API server, controller manager and scheduler"
-        until = f"until {datetime.fromtimestamp(min(ends for _, ends in look.lives), UTC):%Y-%m-%d}" if look.lives else ""
+        until = (
+            f"until {datetime.fromtimestamp(min(ends for _, ends in inspection.certificate_lifetimes), UTC):%Y-%m-%d}"
+            if inspection.certificate_lifetimes
+            else ""
+        )
         yield judged("certificates", due and text, "adopt at a quiet time", name, until, WARNING)
 
     def _common_names(self) -> list[str]:
         """Names that new hosts need too: all API servers have them, and kubeadm does not add them by itself."""
-        counted = Counter(name for look in self.control_plane.values() for name in look.api_names)
-        own = {name for host, look in self.control_plane.items() for name in self._own_names(host, look)}
+        counted = Counter(name for inspection in self.control_plane.values() for name in inspection.api_names)
+        own = {name for host, inspection in self.control_plane.items() for name in self._own_names(host, inspection)}
         return sorted(name for name in own if counted[name] == len(self.control_plane))
 
-    def _own_names(self, name: str, look: Look) -> set[str]:
+    def _own_names(self, name: str, inspection: HostInspection) -> set[str]:
         network = section(stored(self.first, "cluster"), "networking")
         try:
             service = str(ipaddress.IPv4Network(str(network.get("serviceSubnet"))).network_address + 1)
@@ -216,8 +224,8 @@ class ForeignCluster:
             raise FieldError("the stored configuration (cluster).networking.serviceSubnet", str(error)) from None
         usual = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", f"kubernetes.default.svc.{network.get('dnsDomain')}")
         addresses = [node.address for node in self.first.nodes if node.name == name]
-        addresses += StaticPod.read(look.manifests, "kube-apiserver").flags.get("advertise-address", ())
-        return set(look.api_names) - {*usual, service, name, *addresses}
+        addresses += StaticPod.read(inspection.manifests, "kube-apiserver").flags.get("advertise-address", ())
+        return set(inspection.api_names) - {*usual, service, name, *addresses}
 
 
 def judged(what: str, wrong: object = "", remedy: str = "", host: str = "", value: str = "", level: str = ERROR) -> Check:
@@ -241,8 +249,8 @@ def _version(text: str) -> str:
     return found.group() if found else ""
 
 
-def _same_healthy_etcd(look: Look, first: Look) -> bool:
-    etcd, wanted = look.facts.etcd, first.facts.etcd
+def _same_healthy_etcd(inspection: HostInspection, first: HostInspection) -> bool:
+    etcd, wanted = inspection.facts.etcd, first.facts.etcd
     return etcd is not None and wanted is not None and etcd.healthy and etcd.cluster_id == wanted.cluster_id
 
 

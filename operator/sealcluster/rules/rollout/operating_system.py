@@ -9,7 +9,7 @@ from sealcluster.api import Reboot, duration
 from sealcluster.core import ops
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import Guest, Job
+from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 
@@ -30,7 +30,7 @@ def next_job(view: ClusterView, host: HostView) -> Job | None:
     """The next job on the operating system of a drained host; None: there is none, or a reboot is under way or did not help."""
     task, text = view.spec.rollout.task, task_text(view)
     if task is not None and text is not None and task_due(view, host):
-        return Job(TASK_JOB, digest(text), Guest("/root", (text,)), duration(task.timeout).total_seconds())
+        return Job(TASK_JOB, digest(text), RunCommands("/root", (text,)), duration(task.timeout).total_seconds())
     if _reboot_due(view, host) and not _shutdown_is_blocked(host) and not rebooting(view, host) and not _rebooted(host):
         assert host.facts is not None
         return Job(REBOOT_JOB, _reboot_digest(host), ops.Reboot(host.facts.boot_id), timeout=60)

@@ -38,7 +38,7 @@ from sealcluster.rules.rollout.removed_apis import not_asked_yet
 RECONNECT_JOB = "reconnect"
 
 
-class Turns:
+class UpdateQueue:
     """The choice of one pass. `waiting` and `begun` hold only hosts that answer and are not in maintenance."""
 
     def __init__(self, view: ClusterView, waiting: Sequence[HostView], begun: Sequence[HostView], phase: str) -> None:

@@ -1,12 +1,12 @@
-"""Runs and reads the script that looks at a host of a foreign cluster. Its output is foreign data."""
+"""Runs and reads the script that inspects a host of a foreign cluster. Its output is foreign data."""
 
 from __future__ import annotations
 
 import re
 
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.inspection import Change, ForeignNode, HostInspection, shown
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.core.look import Change, ForeignNode, Look, shown
 from sealcluster.host.forecast import Forecast
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
@@ -19,12 +19,12 @@ _NODE = re.compile(
 )
 
 
-def look_script(layout: Layout, mark: str) -> str:
+def inspection_script(layout: Layout, mark: str) -> str:
     """The whole script."""
-    return program("look", {"R": layout.prefix, "N": mark, "KEYS": OWN_FILES, "UNIT_DIRECTORIES": DIRECTORIES})
+    return program("inspect", {"R": layout.prefix, "N": mark, "KEYS": OWN_FILES, "UNIT_DIRECTORIES": DIRECTORIES})
 
 
-def parse_look(output: bytes, mark: str, facts: HostFacts) -> Look:
+def parse_inspection(output: bytes, mark: str, facts: HostFacts) -> HostInspection:
     """Raises ValueError if the output is incomplete, or has a Node that makes no sense."""
     found = {title: text(content) for title, content in sections(output, mark)}
     if "end" not in found:
@@ -43,7 +43,7 @@ def parse_look(output: bytes, mark: str, facts: HostFacts) -> Look:
     forecast = Forecast(files, lines("removed", "/.+"), lines("kubelet", ".+"), found.get("containerd-defaults", ""), registry)
     refused = " ".join(found.get("purge-refused", "").split())
     packages = (Change("packages/removal", obstacle=shown(refused)),) if refused else ()
-    return Look(
+    return HostInspection(
         facts,
         authority=found.get("authority", "")[:64],
         others=lines("others", r"[-./\w]{1,100}")[:20],
@@ -57,7 +57,7 @@ def parse_look(output: bytes, mark: str, facts: HostFacts) -> Look:
         serves_registry="serves" in found,
         vip="".join(lines("vip", r"[0-9]{1,3}(\.[0-9]{1,3}){3}")[:1]),
         api_names=frozenset((*(name.lower() for name in api.dns_names), *api.addresses) if api else ()),
-        lives=tuple((c.not_before.timestamp(), c.not_after.timestamp()) for c in certificates.values()),
+        certificate_lifetimes=tuple((c.not_before.timestamp(), c.not_after.timestamp()) for c in certificates.values()),
         keys={line[:-65]: line[-64:] for line in lines("keys", r"[-./\w]{1,100} [0-9a-f]{64}")},
         rsa_service_accounts="elliptic" not in found,
         manifests=titled("manifest"),

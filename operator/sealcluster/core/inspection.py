@@ -60,8 +60,8 @@ class Runtime:
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
-    """One look at a host. It has no keys and no passwords. Only control-plane hosts fill the fields from `keys` on."""
+class HostInspection:
+    """The result of inspecting one host. It has no keys and no passwords. Only control-plane hosts fill the fields from `keys` on."""
 
     facts: HostFacts
     authority: str = ""

@@ -21,7 +21,7 @@ _PARALLEL_DOWNLOADS = 6
 
 
 @dataclass(frozen=True, slots=True)
-class Workshop:
+class BuildContext:
     """The means of one build."""
 
     store: ContentStore
