@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import KW_ONLY, dataclass, replace
 from enum import Enum, auto
 
 from sealcluster.api.conditions import Reason
@@ -53,6 +53,7 @@ class Action:
     type: ActionType
     host: str = ""
     """Host on which it runs; empty: the cluster."""
+    _: KW_ONLY
     why: str = ""
     waiting_for: str = ""
     """What it waits for, as a `Wait`; empty: it can run now."""

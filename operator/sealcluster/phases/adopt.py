@@ -75,9 +75,9 @@ class Adopt(Phase):
                 continue  # it joins after the conversion
             if host.entry is None or not (ours(view, host) and host.done(JOIN_JOB)):
                 waiting_for = "" if view.leader is not None else waits.for_health("an API server")
-                actions.append(Action(self.name, ADD, host.name, "it is not on record", waiting_for))
+                actions.append(Action(self.name, ADD, host.name, why="it is not on record", waiting_for=waiting_for))
             elif host.entry != _entry(view, host):
-                actions.append(Action(self.name, UPDATE, host.name, "how to reach it has changed"))
+                actions.append(Action(self.name, UPDATE, host.name, why="how to reach it has changed"))
         done = len(view.desired) - len(actions)
         versions = {view.version_of(host) for host in view.joined_control_plane}
         if len(versions) == 1 and view.state.version not in versions:
@@ -99,9 +99,9 @@ class Adopt(Phase):
                         waits.for_step(f"{busy[0]} to be prepared", self.name, busy[0]) if len(busy) >= max_unavailable(view) else ""
                     )
                     busy.append(host.name)
-                actions.append(Action(self.name, PREPARE, host.name, "it is foreign", waiting_for, job=PREPARE_JOB))
+                actions.append(Action(self.name, PREPARE, host.name, why="it is foreign", waiting_for=waiting_for, job=PREPARE_JOB))
             elif host.done(INIT_SCRIPT):
-                actions.append(Action(self.name, FINISH, host.name, "it runs the built-in image"))
+                actions.append(Action(self.name, FINISH, host.name, why="it runs the built-in image"))
         return PhasePlan(tuple(actions), total=len(actions))
 
     def _problems(self, view: ClusterView) -> Iterator[Problem]:

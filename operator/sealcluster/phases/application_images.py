@@ -85,7 +85,7 @@ class ApplicationImages(Phase):
                 if host.done(_job(image), self._host_digest(view, host, image)):
                     done += 1
                 else:
-                    actions.append(Action(self.name, RUN, host.name, "they have not run here", subject=image.name, job=_job(image)))
+                    actions.append(Action(self.name, RUN, host.name, why="they have not run here", subject=image.name, job=_job(image)))
         applications = self._plan_applications(view)
         return replace(
             applications, actions=(*actions, *applications.actions), done=done + applications.done, total=total + applications.total
@@ -141,10 +141,17 @@ class ApplicationImages(Phase):
         runner = _add_on_runner(view, image) if wanted.charts or wanted.kustomized else None
         on = runner.name if runner is not None else ""
         if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):
-            return Action(self.name, INSTALL, on, f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
+            return Action(self.name, INSTALL, on, why=f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
         watch = (view.leader.name,) if view.leader is not None and waiting_for == KUBE_PROXY_START else ()
         return Action(
-            self.name, APPLY, on, verdict.text, waiting_for, subject=image.name, watch=watch, job=add_on_job(image.name) if on else ""
+            self.name,
+            APPLY,
+            on,
+            why=verdict.text,
+            waiting_for=waiting_for,
+            subject=image.name,
+            watch=watch,
+            job=add_on_job(image.name) if on else "",
         )
 
     def _action(self, view: ClusterView, image: ImageInfo, previous: str) -> Action:
@@ -153,12 +160,12 @@ class ApplicationImages(Phase):
         runner = self._runner(view, image)
         on = runner.name if runner else ""
         if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):
-            return Action(self.name, INSTALL, on, f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
+            return Action(self.name, INSTALL, on, why=f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
         watch = (on,) if waiting_for == KUBE_PROXY_START else ()
         record = view.state.guests.get(image.name)
         has_other_configs = record is not None and record.rc == 0 and record.digest in _digests(view, image)
         why = "its files in spec.configs have changed" if has_other_configs else "they have not succeeded yet"
-        return Action(self.name, RUN, on, why, waiting_for, subject=image.name, watch=watch, job=_job(image))
+        return Action(self.name, RUN, on, why=why, waiting_for=waiting_for, subject=image.name, watch=watch, job=_job(image))
 
     def _repetition(self, view: ClusterView, image: ImageInfo) -> Action:
         """Return the action that applies the pod network again. It is a repair, so it waits for no join and no update."""

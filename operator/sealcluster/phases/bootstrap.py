@@ -41,7 +41,7 @@ class Bootstrap(Phase):
                 waiting_for = waits.for_time("the clean-up after kubeadm's failure")
             if not waiting_for and script != CHECK and host.facts is not None:
                 waiting_for = self._waiting_for(view, host)
-            actions.append(Action(self.name, RUN, host.name, "it has not run yet", waiting_for, subject=script, job=script))
+            actions.append(Action(self.name, RUN, host.name, why="it has not run yet", waiting_for=waiting_for, subject=script, job=script))
         return PhasePlan(tuple(actions), done=done, total=len(view.desired))
 
     @staticmethod

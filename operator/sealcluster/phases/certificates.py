@@ -109,7 +109,7 @@ class Certificates(Phase):
             waiting_for = waits.AUTHORITIES
         elif not _has_rootfs(view, host):
             waiting_for = waits.ITS_ROOTFS
-        return (Action(self.name, ISSUE, host.name, _missing(host.missing_certificates), waiting_for, parallel=self.name),)
+        return (Action(self.name, ISSUE, host.name, why=_missing(host.missing_certificates), waiting_for=waiting_for, parallel=self.name),)
 
     def _renewal(self, view: ClusterView, host: HostView) -> tuple[Action, ...]:
         """What is left to do on a host of the running cluster: new certificates, then the restart of what does not
@@ -133,7 +133,7 @@ class Certificates(Phase):
         waiting_for = wrong_clock(view)
         if not waiting_for and not expires_soon(view, host):
             waiting_for = _reason_not_to_renew(view, host)
-        return Action(self.name, RENEW, host.name, why, waiting_for)
+        return Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for)
 
     def _restart_controllers(self, view: ClusterView, host: HostView) -> Action:
         assert view.pki is not None and host.facts is not None
@@ -144,7 +144,7 @@ class Certificates(Phase):
             why += "; there is no other control-plane host, so nothing is scheduled for some seconds"
         urgent = abs(view.clock_of(host) - host.facts.journal[CONTROLLERS_JOB].time) >= RESTART_PATIENCE
         waiting_for = reason_not_to_disrupt(view, host, kind.stops, urgent=urgent)
-        return Action(self.name, kind, host.name, why, waiting_for, urgent=urgent)
+        return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, urgent=urgent)
 
     def _restart_api_server(self, view: ClusterView, host: HostView) -> Action:
         why = "the certificate in its memory expires after a year"
@@ -152,7 +152,7 @@ class Certificates(Phase):
             why += "; there is no other one, so the API does not answer for some seconds"
         urgent = api_server_due(view, host, (1 + SHARE) / 2)
         waiting_for = reason_not_to_disrupt(view, host, RESTART_API.stops, urgent=urgent)
-        return Action(self.name, RESTART_API, host.name, why, waiting_for, urgent=urgent)
+        return Action(self.name, RESTART_API, host.name, why=why, waiting_for=waiting_for, urgent=urgent)
 
     def _in_turn(self, view: ClusterView, actions: list[Action]) -> tuple[Action, ...]:
         """Let only one host of the running cluster begin, and finish what was begun first."""

@@ -45,11 +45,11 @@ class ClaimHosts(Phase):
             if self._claimed(view, host):
                 done += 1
                 if host.entry != current_entry(view, host):
-                    actions.append(Action(self.name, UPDATE, host.name, "how to reach or clean it has changed"))
+                    actions.append(Action(self.name, UPDATE, host.name, why="how to reach or clean it has changed"))
             elif host.name not in out and not host.maintenance and not view.state.restore.running:
                 # A host that old records lack may be part of the cluster, and wait for its update.
                 waiting_for = firewalls if view.desired_images(host) else waits.CLUSTER_IMAGES
-                actions.append(Action(self.name, CLAIM, host.name, "it belongs to no cluster", waiting_for))
+                actions.append(Action(self.name, CLAIM, host.name, why="it belongs to no cluster", waiting_for=waiting_for))
         left_out = sum(h.maintenance and h.name in free for h in view.desired)
         return PhasePlan(tuple(actions), done=done, total=len(view.desired) - left_out)
 

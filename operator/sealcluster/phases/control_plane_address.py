@@ -32,7 +32,7 @@ class ControlPlaneAddress(Phase):
         hosts = [h for h in view.joined_control_plane if h.facts is not None and not h.leaving and h.name not in view.updates.updating]
         if not view.spec.endpoint.address:
             installed = [h for h in hosts if h.facts is not None and any(path in h.facts.files for path in ADDRESS_FILES)]
-            return PhasePlan(tuple(Action(self.name, REMOVE, h.name, "spec.endpoint.address was removed") for h in installed))
+            return PhasePlan(tuple(Action(self.name, REMOVE, h.name, why="spec.endpoint.address was removed") for h in installed))
         missing = [h for h in hosts if not service_runs(view, h)]
         first = min(missing, key=lambda h: (h.maintenance, self.key(h.name, INSTALL) in view.failures), default=None)
         actions = []
@@ -40,7 +40,9 @@ class ControlPlaneAddress(Phase):
             waiting_for = "" if certificates_ready(view, host) else waits.ITS_CERTIFICATES
             if first is not None and host is not first and not is_ours(view):
                 waiting_for = waits.for_step(f"{first.name} to find the address unused", self.name, first.name)
-            actions.append(Action(self.name, INSTALL, host.name, "the service does not run there", waiting_for, watch=(host.name,)))
+            actions.append(
+                Action(self.name, INSTALL, host.name, why="the service does not run there", waiting_for=waiting_for, watch=(host.name,))
+            )
         if hosts and not missing and not view.cluster.address_serves:
             watch = tuple(h.name for h in hosts)
             actions.append(

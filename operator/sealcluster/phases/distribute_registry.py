@@ -58,19 +58,23 @@ class DistributeRegistry(Phase):
                 continue
             outdated = not view.images_for(host)  # it serves with its old files, and gets the new images before any host is updated
             if self._send_early(view, host):
-                actions.append(Action(self.name, SEND, host.name, "the registry will need them", parallel=UPLOAD_QUEUE, upload=True))
+                actions.append(Action(self.name, SEND, host.name, why="the registry will need them", parallel=UPLOAD_QUEUE, upload=True))
             if not outdated and not rootfs_ready(view, host):
-                actions.append(Action(self.name, START, host.name, "it does not serve", waits.ITS_ROOTFS))
+                actions.append(Action(self.name, START, host.name, why="it does not serve", waiting_for=waits.ITS_ROOTFS))
             elif not host.done(REGISTRY_JOB, None if outdated else _registry_digest(view, host)):
-                actions.append(Action(self.name, START, host.name, "it does not serve", job=REGISTRY_JOB))
+                actions.append(Action(self.name, START, host.name, why="it does not serve", job=REGISTRY_JOB))
             elif not host.done(PARTS_JOB, parts_digest(view, host)) and len(view.desired) > 1:
                 waiting_for = "" if registry_serves(view, host) else waits.for_health("the registry to answer", host.name)
-                actions.append(Action(self.name, OFFER, host.name, "they download it from here", waiting_for, watch=(host.name,)))
+                actions.append(
+                    Action(self.name, OFFER, host.name, why="they download it from here", waiting_for=waiting_for, watch=(host.name,))
+                )
             elif not tree_ready(view, host):
                 waiting_for = waits.for_time("the images that are being sent") if f"{host.name}/{UPLOAD_QUEUE}" in view.running else ""
                 if view.unresolved_architecture:
                     waiting_for = waits.for_step(f"the images for {view.unresolved_architecture}", "pull-images")
-                actions.append(Action(self.name, SYNC, host.name, "it lacks images", waiting_for, upload=True, job=TREE_JOB))
+                actions.append(
+                    Action(self.name, SYNC, host.name, why="it lacks images", waiting_for=waiting_for, upload=True, job=TREE_JOB)
+                )
             else:
                 done += 1
         return PhasePlan((*actions, *_copies(view)), self._down(view), done=done, total=len(view.registry_hosts))
@@ -212,13 +216,13 @@ def _next_step(view: ClusterView, host: HostView, sources: list[HostView]) -> Ac
         if not sources:
             return None
         if host.done(COPY_JOB, digest(view.registry_tree.digest_source)):
-            return Action(name, COMMIT, host.name, why, job=TREE_JOB, housekeeping=True)
-        return Action(name, COPY, host.name, why, job=COPY_JOB, parallel=COPY_QUEUE, sources=(sources[0].name,), housekeeping=True)
+            return Action(name, COMMIT, host.name, why=why, job=TREE_JOB, housekeeping=True)
+        return Action(name, COPY, host.name, why=why, job=COPY_JOB, parallel=COPY_QUEUE, sources=(sources[0].name,), housekeeping=True)
     has_files = outdated or rootfs_ready(view, host)
     if not has_files or host.done(REGISTRY_JOB, None if outdated else _registry_digest(view, host)):
         return None
     # The restart with new files belongs to the host's update.
-    return Action(name, START, host.name, "it does not serve", job=REGISTRY_JOB, housekeeping=not host.done(REGISTRY_JOB))
+    return Action(name, START, host.name, why="it does not serve", job=REGISTRY_JOB, housekeeping=not host.done(REGISTRY_JOB))
 
 
 def _commit_job(view: ClusterView, blobs: tuple[str, ...]) -> Job:

@@ -78,24 +78,29 @@ class DistributeRootfs(Phase):
         for host in next_in_line(view)[: EXCHANGE_MIN_HOSTS - 1]:  # more hosts are quicker if they exchange the parts in their turn
             other_parts = not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host))
             if other_parts and not _ended(host, PREPARE_JOB, _preparation(view, host).digest, "done", "failed"):
-                actions.append(Action(self.name, PREPARE, host.name, "it is updated next", job=PREPARE_JOB, housekeeping=True))
+                actions.append(Action(self.name, PREPARE, host.name, why="it is updated next", job=PREPARE_JOB, housekeeping=True))
         return PhasePlan(after_opening(view, actions), done=len(claimed) - len(unfinished), total=len(view.desired))
 
     def _action(self, view: ClusterView, host: HostView) -> Action:
         if parts_present(view, host):
             return Action(
-                self.name, INSTALL, host.name, "its content differs from the images", _waiting_for_pki(view), job=ROOTFS_PARTS_JOB
+                self.name,
+                INSTALL,
+                host.name,
+                why="its content differs from the images",
+                waiting_for=_waiting_for_pki(view),
+                job=ROOTFS_PARTS_JOB,
             )
         why = "the host lacks parts of the images"
         registry = view.registry
         if registry is None or not self._can_download(view, host, registry):
-            return Action(self.name, SEND, host.name, why, upload=True)
+            return Action(self.name, SEND, host.name, why=why, upload=True)
         offered = registry.done("registry-parts", parts_digest(view, host)) and registry_serves(view, registry)
-        return Action(self.name, FETCH, host.name, why, "" if offered else waits.registry(registry.name), job=FETCH_JOB)
+        return Action(self.name, FETCH, host.name, why=why, waiting_for="" if offered else waits.registry(registry.name), job=FETCH_JOB)
 
     def _offer(self, view: ClusterView, ring: Sequence[str]) -> Action:
         why = f"{len(ring) - 1} hosts lack it, and download it from here and from one another"
-        return Action(self.name, OFFER, ring[0], why, _waiting_for_pki(view), parallel=OFFER_QUEUE, job=OFFER_JOB)
+        return Action(self.name, OFFER, ring[0], why=why, waiting_for=_waiting_for_pki(view), parallel=OFFER_QUEUE, job=OFFER_JOB)
 
     def _exchange(self, view: ClusterView, host: HostView, found: tuple[str, ...]) -> Action:
         more = f" and {len(found) - 3} more" if len(found) > 3 else ""
@@ -106,7 +111,7 @@ class DistributeRootfs(Phase):
             if registry is None or _offers(registry)
             else waits.for_step(f"{registry.name} to offer them", self.name, registry.name, OFFER.name)
         )
-        return Action(self.name, EXCHANGE, host.name, why, waiting_for, job=EXCHANGE_JOB, sources=found)
+        return Action(self.name, EXCHANGE, host.name, why=why, waiting_for=waiting_for, job=EXCHANGE_JOB, sources=found)
 
     def _can_download(self, view: ClusterView, host: HostView, registry: HostView) -> bool:
         return (

@@ -60,11 +60,11 @@ class DriftRepair(Phase):
             if missing:
                 actions.append(self._restore(host, missing, without_etcd))
             if working := working_edits(view, host):
-                actions.append(Action(self.name, KEEP, host.name, f"edited: {', '.join(name for name, _ in working)}"))
+                actions.append(Action(self.name, KEEP, host.name, why=f"edited: {', '.join(name for name, _ in working)}"))
             if stopped and not host.node_missing:  # a restarted kubelet would register a deleted Node with another pod network
-                actions.append(Action(self.name, START, host.name, f"stopped: {', '.join(stopped)}"))
+                actions.append(Action(self.name, START, host.name, why=f"stopped: {', '.join(stopped)}"))
             if changed:
-                actions.append(Action(self.name, REWRITE, host.name, f"{len(changed)} changed"))
+                actions.append(Action(self.name, REWRITE, host.name, why=f"{len(changed)} changed"))
         touched = {a.host for a in actions}
         return PhasePlan(tuple(actions), tuple(problems), done=len(joined) - len(touched), total=len(joined))
 
@@ -76,7 +76,7 @@ class DriftRepair(Phase):
         elif any(host.unchanged_for.get(name, 0.0) < PATIENCE for name in missing):
             waiting_for = waits.for_time(f"somebody to put them back, for {PATIENCE / 60:.0f} minutes")
         why = f"missing: {', '.join(missing)}"
-        return Action(self.name, RESTORE, host.name, why, waiting_for, watch=(host.name, *without_etcd))
+        return Action(self.name, RESTORE, host.name, why=why, waiting_for=waiting_for, watch=(host.name, *without_etcd))
 
     def _unrestorable(self, view: ClusterView, host: HostView) -> list[Problem]:
         """Missing manifests that a person must restore: etcd's, and those without a copy."""

@@ -219,7 +219,7 @@ def _before_begin(view: ClusterView, request: str) -> str:
 
 def _action(view: ClusterView, kind: ActionType, host: str, why: str, waiting_for: str = "", subject: str = "") -> Action:
     watch = tuple(h.name for h in members(view))
-    return Action(ETCD_RESTORE, kind, host, why, waiting_for, subject=subject, watch=watch, job=_JOBS.get(kind, ""))
+    return Action(ETCD_RESTORE, kind, host, why=why, waiting_for=waiting_for, subject=subject, watch=watch, job=_JOBS.get(kind, ""))
 
 
 def _idle(view: ClusterView) -> PhasePlan:

@@ -64,14 +64,14 @@ class EtcdSnapshots(Phase):
         due = {h.name: why for h in view.joined_control_plane if not h.leaving and (why := why_due(view, h))}
         first = [name for name in due if ready_waits_for(view, view.hosts[name])]
         actions = [
-            Action(self.name, TAKE_FIRST, name, due.pop(name), job=_job(view, view.hosts[name]).step, parallel=QUEUE) for name in first
+            Action(self.name, TAKE_FIRST, name, why=due.pop(name), job=_job(view, view.hosts[name]).step, parallel=QUEUE) for name in first
         ]
         running = (name for name in due if self.key(name, TAKE) in view.running_keys)
         turn = next(running, None) or next((name for name in due if self._ready(view, view.hosts[name])), "")
         for name, why in due.items():
             waiting_for = self._wait(name, turn)
             step = _job(view, view.hosts[name]).step
-            actions.append(Action(self.name, TAKE, name, why, waiting_for, job=step, parallel=QUEUE, housekeeping=True))
+            actions.append(Action(self.name, TAKE, name, why=why, waiting_for=waiting_for, job=step, parallel=QUEUE, housekeeping=True))
         unhealthy = [name for name in due if open_request(view, view.hosts[name]) and not healthy(view.hosts[name])]
         problems = [self._unhealthy(name) for name in unhealthy]
         for host in view.joined_control_plane:
@@ -96,7 +96,7 @@ class EtcdSnapshots(Phase):
         return waits.for_health("etcd to be healthy, or its next attempt", name)
 
     def _safeguards(self, kind: ActionType, host: HostView, *, why: str) -> Action:
-        return Action(self.name, kind, host.name, why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)
+        return Action(self.name, kind, host.name, why=why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)
 
     def _timer_failed(self, view: ClusterView, host: HostView) -> Problem:
         text = f"taking a snapshot of etcd on {host.name}: the last attempt of its timer has failed"

@@ -58,10 +58,10 @@ class EtcdSpace(Phase):
         members = in_quorum(view)
         full = next((name for name, etcd in members.items() if exceeds(etcd.database, FULL)), "")
         if not full:
-            clearings = [Action(self.name, CLEAR, name, "there is room again", job=CLEAR_JOB) for name in members]
+            clearings = [Action(self.name, CLEAR, name, why="there is room again", job=CLEAR_JOB) for name in members]
             return self._one_of(view, clearings)
         if _may_shrink(view, view.hosts[full], members[full]):
-            return PhasePlan((Action(self.name, MAKE_ROOM, full, "it is out of space", job=DEFRAGMENT_JOB),))
+            return PhasePlan((Action(self.name, MAKE_ROOM, full, why="it is out of space", job=DEFRAGMENT_JOB),))
         quota = members[full].database.quota // MIB
         text = f"etcd refuses writes (alarm NOSPACE): after a defragmentation, {full} still uses {FULL:.0%} or more of its quota of {quota} MiB"
         return PhasePlan(problems=(Problem(Reason.ETCD_FULL, text, phase=self.name, cluster=True),))
@@ -72,7 +72,7 @@ class EtcdSpace(Phase):
             return PhasePlan()
         due = [name for name, etcd in in_quorum(view).items() if self._is_due(view, view.hosts[name], etcd.database)]
         why = "much of its database is unused"
-        return self._one_of(view, [Action(self.name, DEFRAGMENT, name, why, job=DEFRAGMENT_JOB, housekeeping=True) for name in due])
+        return self._one_of(view, [Action(self.name, DEFRAGMENT, name, why=why, job=DEFRAGMENT_JOB, housekeeping=True) for name in due])
 
     def _is_due(self, view: ClusterView, host: HostView, database: EtcdDatabase) -> bool:
         unused = database.size - database.used

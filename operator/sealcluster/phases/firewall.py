@@ -32,7 +32,7 @@ class Firewall(Phase):
         """Hosts whose rules differ."""
         hosts = [h for h in view.hosts.values() if managed(view, h) and follows(view, h)]
         why = "its rules differ from what the cluster's hosts need"
-        actions = tuple(Action(self.name, OPEN, h.name, why, job=FIREWALL) for h in hosts if outdated(view, h))
+        actions = tuple(Action(self.name, OPEN, h.name, why=why, job=FIREWALL) for h in hosts if outdated(view, h))
         return PhasePlan(actions, done=len(hosts) - len(actions), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

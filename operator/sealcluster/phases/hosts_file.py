@@ -35,7 +35,7 @@ class HostsFile(Phase):
             if hosts_file_written(view, host):
                 done += 1
             else:
-                actions.append(Action(self.name, WRITE, host.name, "its entries differ"))
+                actions.append(Action(self.name, WRITE, host.name, why="its entries differ"))
         return PhasePlan(tuple(actions), done=done, total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -67,7 +67,9 @@ class InitControlPlane(Phase):
         tried = host.facts.journal.get(INIT_JOB)
         this = init_digest(view.state.cluster_id, record.attempt)
         if record.attempt and host.done(INIT_JOB, this):
-            return self._one(Action(self.name, RECORD, host.name, "kubeadm init succeeded", _answers(host), watch=(host.name,)))
+            return self._one(
+                Action(self.name, RECORD, host.name, why="kubeadm init succeeded", waiting_for=_answers(host), watch=(host.name,))
+            )
         if host.leaving:
             return PhasePlan(total=1)  # an attempt that runs may end and be recorded, but no new one begins there
         started = tried is not None and tried.digest == this and tried.state != "done"
@@ -78,13 +80,15 @@ class InitControlPlane(Phase):
                     self.name,
                     RESET,
                     host.name,
-                    "kubeadm init failed or was interrupted",
+                    why="kubeadm init failed or was interrupted",
                     job=RESET_JOB,
                     undoes=self.key(host.name, KUBEADM_INIT),
                 )
             )
         waiting_for = "" if running else self._waiting_for(view, host)
-        return self._one(Action(self.name, KUBEADM_INIT, host.name, "the cluster does not exist", waiting_for, job=INIT_JOB))
+        return self._one(
+            Action(self.name, KUBEADM_INIT, host.name, why="the cluster does not exist", waiting_for=waiting_for, job=INIT_JOB)
+        )
 
     @staticmethod
     def _one(action: Action) -> PhasePlan:

@@ -50,7 +50,9 @@ class JoinControlPlane(Phase):
         claimed = [h for h in missing if h.done(CLAIM_JOB)]
         if not view.initialized:
             init = waits.for_step("kubeadm init", "init-control-plane")
-            return PhasePlan(tuple(Action(self.name, JOIN, h.name, WHY, init) for h in claimed), done=len(joined), total=total)
+            return PhasePlan(
+                tuple(Action(self.name, JOIN, h.name, why=WHY, waiting_for=init) for h in claimed), done=len(joined), total=total
+            )
         candidates = [h for h in claimed if not h.maintenance]
         joining = [h for h in missing if self._joining(view, h)]
         problems = (problem for host in candidates if host not in joining for problem in self._refused(view, host))
@@ -99,9 +101,9 @@ class JoinControlPlane(Phase):
         undoes = "" if kind is JOIN else self.key(host.name, JOIN)
         if kind is DROP:
             on = view.leader.name if view.leader is not None else host.name
-            return Action(self.name, DROP, on, why, waiting_for, subject=host.name, watch=watch, undoes=undoes)
+            return Action(self.name, DROP, on, why=why, waiting_for=waiting_for, subject=host.name, watch=watch, undoes=undoes)
         job = JOIN_JOB if kind is JOIN else RESET_JOB
-        return Action(self.name, kind, host.name, why, waiting_for, watch=watch, job=job, undoes=undoes)
+        return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, watch=watch, job=job, undoes=undoes)
 
     def _backing_off(self, view: ClusterView, host: HostView) -> bool:
         """True while a failed join of this host waits for its retry. The next host may then go first."""

@@ -40,11 +40,11 @@ class JoinWorkers(Phase):
             elif host.facts is not None and host.done(CLAIM_JOB):
                 why = "it is not part of the cluster"
                 if must_reset(host):
-                    actions.append(Action(self.name, RESET, host.name, why, job=RESET_JOB, undoes=self.key(host.name, JOIN)))
+                    actions.append(Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, JOIN)))
                 else:
                     waiting_for = self._waiting_for(view, host)
                     watch = tuple(closed_ports(view, host)) if waiting_for == CLOSED_PORTS else ()
-                    actions.append(Action(self.name, JOIN, host.name, why, waiting_for, watch=watch, job=JOIN_JOB))
+                    actions.append(Action(self.name, JOIN, host.name, why=why, waiting_for=waiting_for, watch=watch, job=JOIN_JOB))
         return PhasePlan(tuple(actions), done=done, total=len(view.workers))
 
     @staticmethod

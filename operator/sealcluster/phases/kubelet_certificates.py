@@ -43,7 +43,7 @@ class KubeletCertificates(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """Replacements and approvals. A kubelet that restarts stops no pod, so hosts do not take turns."""
         reasons = ((host.name, _why_replace(view, host)) for host in view.desired if view.pki is not None)
-        replacements = (Action(self.name, REPLACE, name, why, wrong_clock(view)) for name, why in reasons if why)
+        replacements = (Action(self.name, REPLACE, name, why=why, waiting_for=wrong_clock(view)) for name, why in reasons if why)
         plan = self._approvals(view)
         return replace(plan, actions=(*replacements, *plan.actions))
 
@@ -62,7 +62,7 @@ class KubeletCertificates(Phase):
                 why = "its kubelet asks for it"
                 known = _own(host, request) or _reported(view, host)
                 waiting_for = "" if known else waits.for_health("its kubelet to report its addresses", host.name)
-                actions[host.name] = Action(self.name, APPROVE, host.name, why, waiting_for, parallel=self.name)
+                actions[host.name] = Action(self.name, APPROVE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
             else:
                 problems[host.name] = self._foreign(host, request)
         return PhasePlan(tuple(actions.values()), tuple(problems.values()), done=len(hosts) - len({*actions, *problems}), total=len(hosts))

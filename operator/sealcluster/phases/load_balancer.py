@@ -56,15 +56,15 @@ class LoadBalancer(Phase):
             own = balancer(view, host) != EXTERNAL
             interrupted = host.facts is not None and WRITE_JOB in host.facts.journal and not host.done(WRITE_JOB)
             if own and (interrupted or not balancer_written(view, host)):
-                actions.append(Action(self.name, WRITE, host.name, "its list of API servers differs", job=WRITE_JOB))
+                actions.append(Action(self.name, WRITE, host.name, why="its list of API servers differs", job=WRITE_JOB))
             elif own and not balancer_answers(view, host):
                 waiting_for = waits.for_health("the load balancer to answer", host.name)
-                actions.append(Action(self.name, WAIT, host.name, "its pod is starting", waiting_for, watch=(host.name,)))
+                actions.append(Action(self.name, WAIT, host.name, why="its pod is starting", waiting_for=waiting_for, watch=(host.name,)))
                 if host.facts is not None and host.facts.balancer_crash:
                     message = f"starting the load balancer on {host.name}: {host.facts.balancer_crash}"
                     problems.append(Problem(Reason.ENDPOINT_UNREACHABLE, message, host.name, self.name, _CRASH_REMEDY, terminal=False))
             elif _bypassed(host):
-                actions.append(Action(self.name, CONNECT, host.name, "it depends on one API server"))
+                actions.append(Action(self.name, CONNECT, host.name, why="it depends on one API server"))
             else:
                 done += 1
         return PhasePlan(tuple(actions), tuple(problems), done=done, total=len(view.workers))

@@ -39,7 +39,9 @@ class Maintenance(Phase):
             waiting_for = _waiting_for(view, host) or reason_not_to_drain(view, host, busy)
             if not waiting_for:
                 busy[host.name] = None
-            actions.append(Action(self.name, DRAIN, host.name, "it is set aside for maintenance", waiting_for, drains=True, gated=True))
+            actions.append(
+                Action(self.name, DRAIN, host.name, why="it is set aside for maintenance", waiting_for=waiting_for, drains=True, gated=True)
+            )
         return PhasePlan(tuple(actions), done=len(aside) - len(left), total=len(aside))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -169,7 +169,7 @@ def _with_moved_from(state: StateRecord, name: str, address: str) -> StateRecord
 
 def _action(view: ClusterView, kind: ActionType, host: str, why: str, waiting_for: str = "", *, subject: str = "", job: str) -> Action:
     watch = (host, *(h.name for h in view.joined_control_plane if h.name != host))
-    return Action(MoveHosts.name, kind, host, why, waiting_for, subject=subject, watch=watch, job=job)
+    return Action(MoveHosts.name, kind, host, why=why, waiting_for=waiting_for, subject=subject, watch=watch, job=job)
 
 
 # --- etcd ---------------------------------------------------------------------------------------------------------------

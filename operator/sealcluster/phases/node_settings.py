@@ -34,7 +34,7 @@ class NodeSettings(Phase):
             if node is None:
                 continue
             if _differs(view, host, node):
-                actions.append(Action(self.name, UPDATE, host.name, "they differ from the spec"))
+                actions.append(Action(self.name, UPDATE, host.name, why="they differ from the spec"))
             else:
                 done += 1
         return PhasePlan(tuple(actions), done=done, total=len(view.desired))

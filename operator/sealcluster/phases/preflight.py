@@ -56,9 +56,9 @@ class Preflight(Phase):
         actions = []
         for name in sorted(hosts):
             if name not in missing:
-                actions.append(Action(self.name, ASK, name, "they declare more than the host was asked for"))
+                actions.append(Action(self.name, ASK, name, why="they declare more than the host was asked for"))
             elif view.desired_images(view.hosts[name]):  # they may need more
-                actions.append(Action(self.name, INSTALL, name, "preflight misses them", subject=" ".join(missing[name].packages)))
+                actions.append(Action(self.name, INSTALL, name, why="preflight misses them", subject=" ".join(missing[name].packages)))
         return tuple(actions)
 
     def _duplicate(self, host: HostView, other: HostView) -> Problem:

@@ -40,7 +40,7 @@ class PullContainerImages(Phase):
             if (view.joined(host) and not updating) or pulled(view, host):
                 done += 1
             else:
-                actions.append(Action(self.name, PULL, host.name, "the host lacks them", job=PULL_JOB))
+                actions.append(Action(self.name, PULL, host.name, why="the host lacks them", job=PULL_JOB))
         return PhasePlan((*actions, *self._refreshes(view)), done=done, total=len(view.desired))
 
     def _refreshes(self, view: ClusterView) -> Iterator[Action]:
@@ -50,7 +50,9 @@ class PullContainerImages(Phase):
             has_images = host.facts is not None and (view.joined(host) or pulled(view, host))
             if has_images and not host.maintenance and not host.done(REFRESH_JOB, identity):
                 waiting_for = "" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE
-                yield Action(self.name, REFRESH, host.name, "their tags name other images now", waiting_for, job=REFRESH_JOB)
+                yield Action(
+                    self.name, REFRESH, host.name, why="their tags name other images now", waiting_for=waiting_for, job=REFRESH_JOB
+                )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """One job per host."""

@@ -36,7 +36,7 @@ class Registries(Phase):
         concerned = (host for host in view.desired if not host.foreign and (wanted or _present(host)))
         hosts = [host for host in concerned if host.facts is not None and (view.joined(host) or bootstrapped(view, host))]
         why = "they differ from spec.registries"
-        actions = tuple(Action(self.name, WRITE, host.name, why, job=REGISTRIES_JOB) for host in hosts if _present(host) != wanted)
+        actions = tuple(Action(self.name, WRITE, host.name, why=why, job=REGISTRIES_JOB) for host in hosts if _present(host) != wanted)
         return PhasePlan(actions, done=len(hosts) - len(actions), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

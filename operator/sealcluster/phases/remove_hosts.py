@@ -119,9 +119,9 @@ class RemoveHosts(Phase):
                     self.name,
                     step.kind,
                     step.on or host.name,
-                    self._why(view, host),
-                    waiting_for,
-                    step.waiting_on,
+                    why=self._why(view, host),
+                    waiting_for=waiting_for,
+                    waiting_on=step.waiting_on,
                     subject=host.name if step.kind is REMOVE_MEMBER else "",
                     gated=step.kind in (CORDON, DRAIN),
                     watch=(host.name,),
@@ -164,7 +164,7 @@ class RemoveHosts(Phase):
             busy, limit = (control_plane, 1) if host.is_control_plane else (workers, max(1, max_unavailable(view)))
             waiting_for = self._blind(view, host) or (waits.join(view.hosts[busy[0]]) if len(busy) >= limit else "")
             busy.append(host.name)
-            actions.append(Action(self.name, REJOIN, host.name, "its Node was deleted", waiting_for))
+            actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=waiting_for))
 
     def _cannot_rejoin(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
         problem = self._quorum_at_risk(view, host, refusal)

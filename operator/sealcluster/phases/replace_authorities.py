@@ -125,7 +125,9 @@ class ReplaceAuthorities(Phase):
                 waiting_for = waits.for_time("another host")
             if not waiting_for and not running:
                 free -= 1
-            yield Action(self.name, RENEW, host.name, "the former certificate authority signed them", waiting_for, watch=(host.name,))
+            yield Action(
+                self.name, RENEW, host.name, why="the former certificate authority signed them", waiting_for=waiting_for, watch=(host.name,)
+            )
 
     def _trust(self, view: ClusterView, hosts: tuple[HostView, ...]) -> PhasePlan:
         """One control-plane host after another."""
@@ -138,7 +140,7 @@ class ReplaceAuthorities(Phase):
             waiting_for = reasons[host.name] or ("" if host.name == first else waits.for_step(f"{first} to change", self.name, first))
             why = "it still has the former ones"
             urgent = expires_soon(view, host)
-            actions.append(Action(self.name, TRUST, host.name, why, waiting_for, urgent=urgent, watch=watch, job=TRUST_JOB))
+            actions.append(Action(self.name, TRUST, host.name, why=why, waiting_for=waiting_for, urgent=urgent, watch=watch, job=TRUST_JOB))
         total = len(view.joined_control_plane)
         return PhasePlan(tuple(actions), done=total - len(hosts), total=total)
 

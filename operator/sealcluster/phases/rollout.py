@@ -134,7 +134,7 @@ class Rollout(Phase):
             # A job on a host has to take its turn in that host's queue.
             on = view.leader.name if view.leader is not None and _kube_proxy_is_outdated(view) else ""
             why = "the hosts run other images or settings than on record"
-            actions.append(Action(self.name, RECORD, on, why, job=RESTART_PROXY_JOB if on else ""))
+            actions.append(Action(self.name, RECORD, on, why=why, job=RESTART_PROXY_JOB if on else ""))
         rest = estimate(view, joined, [*begun, *waiting])
         between_steps = bool(rest.steps and rest.steps[0] and not problems)
         going = begun or between_steps or any(not action.waiting_for for action in actions)
@@ -155,26 +155,28 @@ class Rollout(Phase):
         host = min(flag_check.able_hosts(view), key=lambda h: (h.leaving, update_order(view, h)))
         waiting_for = reason_to_await_registry(view) or ("" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE)
         job = running_job(host, PREPARE_JOB) or flag_check.CHECK_JOB
-        yield Action(self.name, CHECK_FLAGS, host.name, flag_check.summary(view), waiting_for, subject=view.version, job=job)
+        yield Action(
+            self.name, CHECK_FLAGS, host.name, why=flag_check.summary(view), waiting_for=waiting_for, subject=view.version, job=job
+        )
 
     def _begin(self, view: ClusterView, queue: UpdateQueue) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
         for host in queue.drained_too_early:
             waiting_for = "" if view.cluster.reachable else REACHABLE_API_SERVER
-            yield Action(self.name, UNCORDON, host.name, "its update begins later", waiting_for)
+            yield Action(self.name, UNCORDON, host.name, why="its update begins later", waiting_for=waiting_for)
         for host in queue.to_reconnect:
-            yield Action(self.name, RECONNECT, host.name, "control-plane hosts are about to restart", job=RECONNECT_JOB)
+            yield Action(self.name, RECONNECT, host.name, why="control-plane hosts are about to restart", job=RECONNECT_JOB)
         for host, waiting_for in queue.choose():
             why = _why(view, host)
             if tag := needed_patch(view, host):
                 why = "etcd leaves its minor version only from a late patch"
-                yield Action(self.name, PATCH_ETCD, host.name, why, waiting_for, subject=tag, job=ETCD_PATCH_JOB)
+                yield Action(self.name, PATCH_ETCD, host.name, why=why, waiting_for=waiting_for, subject=tag, job=ETCD_PATCH_JOB)
             elif (image := next_intermediate(view, host)) is not None:
                 kind = UPGRADE_CONTROL_PLANE
-                yield Action(self.name, kind, host.name, why, waiting_for, subject=image.version, job=UPGRADE_JOB)
+                yield Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, subject=image.version, job=UPGRADE_JOB)
             elif needs_drain(view, host):
                 kind = UNDRAINED if keeps_its_pods(view, host) else DRAIN
-                yield Action(self.name, kind, host.name, why, waiting_for, drains=True, gated=True)
+                yield Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True)
             else:
                 yield self._settings(view, host, why, waiting_for)
 
@@ -257,7 +259,7 @@ class Rollout(Phase):
     def _continue(self, view: ClusterView, begun: Sequence[HostView], silent: Sequence[str]) -> Iterator[Action]:
         yield from filter(None, (self._next(view, host) for host in begun))
         for name in silent:
-            yield Action(self.name, UNCORDON, name, BEGUN, waits.ITS_ANSWER, watch=(name,))
+            yield Action(self.name, UNCORDON, name, why=BEGUN, waiting_for=waits.ITS_ANSWER, watch=(name,))
 
     def _next(self, view: ClusterView, host: HostView) -> Action | None:
         """None while other phases bring the new files."""
@@ -266,25 +268,32 @@ class Rollout(Phase):
             return None
         if updating and needs_kubeadm(view, host):
             waiting_for = "" if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
-            return Action(self.name, UPGRADE, host.name, BEGUN, waiting_for, job=UPGRADE_JOB)
+            return Action(self.name, UPGRADE, host.name, why=BEGUN, waiting_for=waiting_for, job=UPGRADE_JOB)
         if needs_settings(view, host) and settings_stored(view, host):
             return self._settings(view, host, BEGUN)
         if updating:
             return self._script(view, host)
         job = next_job(view, host)
         if job is not None and job.step == TASK_JOB:
-            return Action(self.name, TASK, host.name, BEGUN, job=TASK_JOB)
+            return Action(self.name, TASK, host.name, why=BEGUN, job=TASK_JOB)
         if job is not None:
             waiting_for = reason_not_to_update(view, host)
-            return Action(self.name, REBOOT, host.name, os_work(view, host), waiting_for, job=REBOOT_JOB)
+            return Action(self.name, REBOOT, host.name, why=os_work(view, host), waiting_for=waiting_for, job=REBOOT_JOB)
         ended = "maintenance" if host.entry and host.entry.drained == MAINTENANCE else "update"
-        return Action(self.name, UNCORDON, host.name, f"its {ended} has ended", _reason_not_to_uncordon(view, host), watch=(host.name,))
+        return Action(
+            self.name,
+            UNCORDON,
+            host.name,
+            why=f"its {ended} has ended",
+            waiting_for=_reason_not_to_uncordon(view, host),
+            watch=(host.name,),
+        )
 
     def _settings(self, view: ClusterView, host: HostView, why: str, waiting_for: str = "") -> Action:
         """Return the action that applies the settings. Refused files are tried again only on request: each try stops the API server."""
         has_files = host.is_control_plane and view.updates.api_server_files
         texts = view.updates.control_plane_settings if has_files else ""  # so that a failure does not count for other texts
-        action = Action(self.name, CONFIGURE, host.name, why, waiting_for, subject=texts, job=SETTINGS_JOB)
+        action = Action(self.name, CONFIGURE, host.name, why=why, waiting_for=waiting_for, subject=texts, job=SETTINGS_JOB)
         failure = view.failures.get(action.key)
         if failure is not None and failure.exit_code == FILES_REFUSED:
             return replace(action, waiting_for=waits.for_person("other settings, or a request to retry", host.name))
@@ -293,7 +302,7 @@ class Rollout(Phase):
     def _script(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that runs the host's next script. A conversion that has failed is repeated only on request."""
         script = _next_script(view, host)
-        action = Action(self.name, RUN, host.name, BEGUN, subject=script, job=script)
+        action = Action(self.name, RUN, host.name, why=BEGUN, subject=script, job=script)
         failure = view.failures.get(action.key)
         if host.foreign and failure is not None and failure.exit_code is not None and failure.problem.terminal:
             return replace(action, waiting_for=waits.for_person("a request to retry", host.name))

@@ -41,7 +41,7 @@ class Teardown(Phase):
         for host in hosts:
             if out_of_reach(host):
                 if acknowledged(view, host):
-                    actions.append(Action(self.name, GIVE_UP, host.name, "it is acknowledged as lost"))
+                    actions.append(Action(self.name, GIVE_UP, host.name, why="it is acknowledged as lost"))
                 else:
                     problems.append(lost(view, host, self.name))
             elif host.facts is not None:
@@ -64,12 +64,12 @@ class Teardown(Phase):
                 if host.was_control_plane and workers_left
                 else ""
             )
-            return Action(self.name, CLEAN, host.name, "the cluster is being deleted", waiting_for, job=CLEAN_JOB)
+            return Action(self.name, CLEAN, host.name, why="the cluster is being deleted", waiting_for=waiting_for, job=CLEAN_JOB)
         foreign = host.facts is not None and host.facts.owner is not None
         job = "" if foreign else running_job(host)
         why = "it belongs to another cluster now" if foreign else "it no longer belongs to this cluster"
         waiting_for = waits.for_time(f"its job {job} to end", host.name) if job else ""
-        return Action(self.name, RELEASE, host.name, why, waiting_for, watch=(host.name,))
+        return Action(self.name, RELEASE, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Clean or release."""
