@@ -1,1 +1,1 @@
-"""The cluster's CAs and certificates: which ones a control-plane host needs, and signing requests from hosts. Only this package imports `cryptography`."""
+"""The cluster's CAs and certificates: which ones a control-plane host needs, and signing requests from hosts."""

@@ -71,3 +71,17 @@ def test_a_hidden_field_must_say_what_to_mask():
 def test_a_value_that_is_no_word_names_its_operation():
     with pytest.raises(ValueError, match=r"^preparing the operation StartUnits: 'a b' is not a single word$"):
         recipe(ops.StartUnits(("a b",)))
+
+
+def test_the_name_of_an_operation_does_not_reach_the_host():
+    sent = recipe(ops.RunCommands("/work", ("true",)))
+    assert sent.scripts[-1] == "op_guest"
+    assert b"RunCommands" not in sent.inputs.tar()
+
+
+def test_the_text_of_a_snapshot_schedule_stays_because_journals_hold_its_digest():
+    schedule = ops.SnapshotSchedule("c", "m", 3600, 300, 10, "v1.34.4", 5)
+    assert repr(schedule) == (
+        "SnapshotSchedule(cluster_id='c', manager='m', interval=3600, tick=300, offset=10, "
+        "version='v1.34.4', keep=5, spared=(), spared_until=0)"
+    )

@@ -8,7 +8,7 @@
         def inputs(self) -> Inputs:
             return Inputs({"server": self.server})
 
-Nothing has a default. Journals on hosts record the name of the class, so it never changes.
+Nothing has a default. Journals on hosts record the step and the digest of a job, but not the name of its operation.
 The script's header names its libraries and its inputs (see `host/scripts.py`).
 """
 

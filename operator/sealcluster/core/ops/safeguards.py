@@ -35,7 +35,10 @@ WantedBy=timers.target
 
 @dataclass(frozen=True, slots=True)
 class SnapshotSchedule:
-    """What the timer of one host goes by."""
+    """What the timer of one host goes by.
+
+    Its `repr` enters the digest of a job, so hosts run that job again if the class or a field gets another name.
+    """
 
     cluster_id: str
     manager: str

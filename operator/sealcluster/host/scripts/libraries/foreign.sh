@@ -1,5 +1,5 @@
 # Finds what another tool has installed on an adopted host, removes it, and puts it back.
-# shellcheck disable=SC2034 # look.sh reads it too
+# shellcheck disable=SC2034 # inspect.sh reads it too
 foreign_timers='k8s-certs-renew.timer backup-etcd.timer'
 foreign_unit_directories='/etc/systemd/system /usr/local/lib/systemd/system /usr/lib/systemd/system'
 
