@@ -89,7 +89,7 @@ class HostInspection:
     rsa_service_accounts: bool = True
     api_names: frozenset[str] = frozenset()
     """Names and addresses in the API server's certificate."""
-    lives: tuple[tuple[float, float], ...] = ()
+    certificate_lifetimes: tuple[tuple[float, float], ...] = ()
     """When each certificate of the control plane begins and ends."""
     manifests: Mapping[str, str] = field(default_factory=dict)
     """Static pods by name, as YAML."""
