@@ -62,6 +62,8 @@ def apply_request(
     """
     records = Records(context.common.root, request.cluster.name)
     if _is_left_to_operator(context, command, records, request.cluster):
+        if acknowledged:
+            request = replace(request, cluster=_with_acknowledged_data(context, records, request.cluster, acknowledged))
         raise typer.Exit(0 if _apply_inside(context, records, request, wait, output, stored) else errors.BLOCKED)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):

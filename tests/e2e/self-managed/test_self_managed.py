@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from labkit import own_wheel
-from labkit.add_ons import states
+from labkit.add_ons import STANDARD, pretend_queue, states
 from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
 from labkit.self_managed import OWN, SelfManaged, next_version
@@ -22,14 +22,13 @@ pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(7200)]
 SECOND = ("second", "default")
 SETTINGS = "settings"
 """The step in a host's journal that changes its settings."""
-ADD_ONS = ["local-path", "metrics-server"]
-"""Those of `standard` that work in containers. kube-network-policies needs a kernel of its own."""
-SOURCES = [f"kubernetes:{KUBERNETES}", f"kubernetes:{PREVIOUS}", FLANNEL, *ADD_ONS, "sealcluster"]
+SOURCES = [f"kubernetes:{KUBERNETES}", f"kubernetes:{PREVIOUS}", FLANNEL, *STANDARD, "sealcluster"]
 
 
 @pytest.fixture(params=[["m1"], ["m1", "m2", "m3"]], ids=["one control-plane host", "three"])
 def own(request, site, tmp_path):
     here = site(*(MachineSpec(name, disk_gib=12) for name in request.param), MachineSpec("m4"), MachineSpec("m5"), images=["hello:v1"])
+    pretend_queue(here.lab.machines.values())
     hosts = {f"default-{name}": here.lab.machines[name] for name in request.param}
     mirror = serve(here.lab.name, here.lab.bridge_address, SOURCES)
     yield SelfManaged(here, own_wheel.install(tmp_path / "user"), hosts), mirror.url
@@ -43,11 +42,11 @@ def assert_replicas_apart(own):
 def one_command_creates_it(own, mirror):
     masters = ",".join(machine.address for machine in own.hosts.values())
     lab = ["--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror, "--key", str(own.site.key)]
-    done = own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--with", ",".join(ADD_ONS), "--self-managed", *lab)
+    done = own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--with", "standard", "--self-managed", *lab)
     assert "default is ready and manages itself" in done.stderr
     assert_replicas_apart(own)
     status = json.loads(own.command("status", "-o", "json").stdout)["status"]
-    assert states(status) == dict.fromkeys([*ADD_ONS, "sealcluster"], "Ready")
+    assert states(status) == dict.fromkeys([*STANDARD, "sealcluster"], "Ready")
 
 
 def a_newer_command_line_updates_the_operator(own):

@@ -15,6 +15,8 @@ from sealcluster.kube.pivot import Handover, put_text
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.secret_data import AGENT, IDENTITY
 from simulator.model.images import NEWER
+from simulator.model.objects import ObjectApi
+from simulator.model.volumes import add_local_volume
 
 from .own_cluster import OPERATOR, OwnCluster, operator_image
 
@@ -130,6 +132,21 @@ def test_its_only_control_plane_host_is_replaced(lone):
     file.write_text(yaml.safe_dump(document))
     assert "new: join" in succeeds(lone.cli("apply", "-f", str(file), "--yes")).err
     assert set(lone.nodes()) == {"new"}
+
+
+def test_a_host_with_data_leaves_once_the_command_acknowledges_it(lone):
+    async def claim():
+        (kube,) = lone.model.control_planes.by_ca.values()
+        add_local_volume(ObjectApi(lone.model, kube), "w", "data")
+
+    lone.patch([WORKER])
+    lone.until("Ready")
+    lone.run(claim())
+    lone.patch([{"op": "remove", "path": "/spec/hosts/1"}])
+    held = lone.cli("retry")
+    assert (held.code, "acknowledge-data=w" in held.err) == (3, True), held.err
+    succeeds(lone.cli("retry", "--acknowledge-data", "w"))
+    assert set(lone.nodes()) == {"default-m1"}
 
 
 def test_the_replicas_follow_the_control_plane(lone):
