@@ -5,10 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from enum import StrEnum
+from typing import TYPE_CHECKING
 
 from sealcluster.api.built_in import add_on_name
 from sealcluster.core.builtin import CILIUM, DEFAULT_NETWORK, KUBERNETES, is_built_in, newest_release
-from sealcluster.core.view import ClusterView
+
+if TYPE_CHECKING:  # the options import this module, and --help does without the models
+    from sealcluster.core.view import ClusterView
 
 _KNOWN = re.compile(r"antrea|calico|canal|cilium|flannel|kube-ovn|kube-router|tigera|weave")
 """Names of pod networks. The images that sealos publishes of them have no label."""
