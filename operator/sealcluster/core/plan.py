@@ -46,7 +46,7 @@ class ActionType:
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """One change and its reason. It can run once `waiting_for` is empty."""
+    """One change and its reason. It can run once it waits for nothing."""
 
     phase: str
     """Name of the phase that planned it."""
@@ -55,8 +55,8 @@ class Action:
     """Host on which it runs; empty: the cluster."""
     _: KW_ONLY
     why: str = ""
-    waiting_for: str = ""
-    """What it waits for, as a `Wait`; empty: it can run now."""
+    waiting_for: str | None = None
+    """What it waits for, as a `Wait`. It is None if the action can run now."""
     waiting_on: str = ""
     """Host that must act first, where one is known."""
     subject: str = ""

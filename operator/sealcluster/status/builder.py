@@ -199,14 +199,14 @@ def _plan(report: Report) -> PlanStatus | None:
     actions = [a for p in report.plans.values() for a in p.actions]
     if not actions:
         return None
-    texts = [f"{a.key} {a.waiting_for}" for a in actions]
+    texts = [f"{a.key} {a.waiting_for or ''}" for a in actions]
     steps = tuple(
         PlanStep(
             host=a.host or None,
             phase=a.phase,
             what=shorten(a.title, SHORT),
             why=_cut(a.why, SHORT),
-            waiting_for=_cut(a.waiting_for, SHORT),
+            waiting_for=_cut(a.waiting_for or "", SHORT),
             blocked_by=_cut(report.blocked_by(a), SHORT),
         )
         for a in actions[:MAX_PLAN_STEPS]

@@ -90,7 +90,7 @@ class Report:
         evicts = action.drains and action.type is not UNDRAINED
         blockers = self.view.cluster.drain_blockers.get(action.host, ()) if evicts else ()
         gates = self.view.gates
-        if action.gated and gates is not None and gates.unhealthy and action.waiting_for not in ("", gates.awaited):
+        if action.gated and gates is not None and gates.unhealthy and action.waiting_for and action.waiting_for != gates.awaited:
             blockers = (gates.awaited, *blockers)
         return "; ".join(blockers)
 

@@ -84,12 +84,14 @@ def test_hosts_in_maintenance_count_as_unavailable():
     async def scenario(sim):
         await sim.settled()
         sim.submit(cluster("m1", "w1", "w2", "w3", aside=["w1", "w2"]))
-        report = await sim.until(lambda r: any("maxUnavailable" in a.waiting_for for a in r.plans["maintenance"].actions) and not r.running)
+        report = await sim.until(
+            lambda r: any("maxUnavailable" in (a.waiting_for or "") for a in r.plans["maintenance"].actions) and not r.running
+        )
         assert cordoned(sim) == {"w1"}
         await sim.apply(cluster("m1", "w1", "w2", "w3", aside=["w2"]))
         assert cordoned(sim) == {"w2"}
         sim.submit(upgraded(cluster("m1", "w1", "w2", "w3", aside=["w2"])))
-        report = await sim.until(lambda r: any("maintenance of w2" in a.waiting_for for a in r.plans["rollout"].actions))
+        report = await sim.until(lambda r: any("maintenance of w2" in (a.waiting_for or "") for a in r.plans["rollout"].actions))
         await asyncio.sleep(HOUR)
         assert cordoned(sim) == {"w2"}
         assert report.conditions[C.AVAILABLE].status is ConditionStatus.TRUE

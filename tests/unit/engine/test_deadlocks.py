@@ -25,7 +25,7 @@ def cycle(*actions, running=()):
 def test_a_wait_reads_as_its_text_and_keeps_its_data_in_copies():
     for action in (MOVE, replace(MOVE, why="again"), copy.deepcopy(MOVE), pickle.loads(pickle.dumps(MOVE))):
         assert (action.waiting_for, action.awaited) == ("its certificates", Awaited(Kind.STEP, "m1", "sign"))
-    assert replace(MOVE, waiting_for="").awaited is None
+    assert replace(MOVE, waiting_for=None).awaited is None
 
 
 def test_a_cycle_is_named_without_those_who_only_wait_behind_it():

@@ -33,8 +33,8 @@ def document(report: Report) -> dict[str, Any]:
                 "phase": action.phase,
                 "what": action.title,
                 "why": action.why,
-                "waitingFor": str(action.waiting_for) or None,
-                "after": str(action.waiting_for) or None,  # deprecated
+                "waitingFor": str(action.waiting_for) if action.waiting_for else None,
+                "after": str(action.waiting_for) if action.waiting_for else None,  # deprecated
                 "awaits": _awaited(action),
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
