@@ -42,7 +42,7 @@ $(STAMP): requirements-dev.txt pyproject.toml
 setup: $(STAMP) ## make the virtual environment
 
 # --- checks ----------------------------------------------------------------------------------------------------------
-check: $(STAMP) ## format, lint, types, import contracts, generated files, a sample of unit tests and simulations (about 3 minutes)
+check: $(STAMP) ## format, lint, types, import contracts, generated files, a sample of unit tests, tooling tests and simulations (about 3 minutes)
 	@$(MAKE) --no-print-directory --output-sync -j 2 check-code check-sample
 
 check-code: $(STAMP)
@@ -62,7 +62,7 @@ check-code: $(STAMP)
 	$(BIN)/pytest -qq --collect-only tests/integration tests/e2e tests/chaos tests/conformance | sed '/: [0-9]*$$/d'
 
 check-sample: $(STAMP)
-	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run sample tests/unit tests/sim
+	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run sample tests/tooling tests/unit tests/sim
 
 fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ=2000
 	FUZZ=$(or $(FUZZ),2000) $(BIN)/pytest -q --timeout=0 tests/unit/properties
@@ -76,10 +76,13 @@ test: check test-rest-unit ## all that must pass before a merge: check, the rest
 	$(MAKE) --no-print-directory test-integration test-e2e-core || failed=1; \
 	wait $$rest || failed=1; cat build/test-rest-sim.log; exit $$failed
 
-test-rest: test-rest-unit test-rest-sim ## unit tests and simulations that check leaves out
+test-rest: test-rest-unit test-rest-sim ## unit tests, tooling tests and simulations that check leaves out
 
-test-rest-unit test-rest-sim: test-rest-%: $(STAMP)
-	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/$*
+test-rest-unit: $(STAMP)
+	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/tooling tests/unit
+
+test-rest-sim: $(STAMP)
+	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/sim
 
 test-integration: $(STAMP)
 	$(BIN)/pytest -q -n 2 --dist loadfile --ignore tests/integration/lab tests/integration
@@ -119,7 +122,7 @@ bench-scale: $(STAMP) ## one operator with 1,000 clusters, and with one cluster 
 	$(BIN)/python hack/bench/bench_scale.py
 
 bench: $(STAMP) ## on a quiet computer: the tests' limits of time, then the product against a shell script on fresh machines
-	$(BIN)/pytest -q --limits tests/unit tests/integration tests/e2e
+	$(BIN)/pytest -q --limits tests/tooling tests/unit tests/integration tests/e2e
 	$(BIN)/python hack/bench/bench.py
 
 sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping operations: make sim SEED=1 RUNS=2000

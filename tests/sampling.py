@@ -1,4 +1,4 @@
-"""Selects which unit tests and simulated scenarios run: all, or a sample that is quick enough for every commit.
+"""Selects which tests run: all, or a sample that is quick enough for every commit.
 
 The sample leaves out tests marked `thorough`, and all but the first scenario of each file that is in `tests/sim` or marked `scenarios`.
 `make check` runs the sample, `make test` also runs the rest.
@@ -14,7 +14,7 @@ ALL, SAMPLE, REST = "all", "sample", "rest"
 
 
 def pytest_addoption(parser):
-    parser.addoption("--run", choices=(ALL, SAMPLE, REST), default=ALL, help="which unit tests and simulated scenarios run")
+    parser.addoption("--run", choices=(ALL, SAMPLE, REST), default=ALL, help="all tests, the sample of make check, or the rest")
 
 
 def pytest_collection_modifyitems(config, items):

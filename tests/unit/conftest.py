@@ -1,21 +1,3 @@
-"""Unit tests connect to loopback only, even if the guard that they test is broken."""
+"""Unit tests connect to loopback only."""
 
-import ipaddress
-import socket
-
-import pytest
-
-
-@pytest.fixture(autouse=True, scope="session")
-def _loopback_only():
-    connect = socket.socket.connect
-
-    def guarded(self, address):
-        internet = self.family in (socket.AF_INET, socket.AF_INET6)
-        if internet and address[0] != "localhost" and not ipaddress.ip_address(address[0]).is_loopback:
-            pytest.fail(f"a unit test connects to {address[0]}")
-        return connect(self, address)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(socket.socket, "connect", guarded)
-        yield
+from loopback_only import loopback_only  # noqa: F401 - pytest finds the fixture here

@@ -13,7 +13,7 @@ from sealcluster.rules.adoption.differences import Outcome
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 from sshkit.foreign_hosts import CONTAINERD, DEFAULTS, DROP_IN, FLAGS, HOSTS, UNITS, USUAL, ForeignHost
 from sshkit.ops import do, done, tree
-from unit.phases.test_foreign_cluster import cluster, pod
+from unit.rules.adoption.test_foreign_cluster import cluster, pod
 
 pytestmark = pytest.mark.usefixtures("kubelet_that_restarts")
 CONVERT = RunScript("/image", "init.sh", joined=True, foreign=True)

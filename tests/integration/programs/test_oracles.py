@@ -16,8 +16,8 @@ from labkit.oracles import kstatus
 from sealcluster.api import Reason
 from sim.simulate import cluster
 from sim.status_readers import PlaneWithReaders, simulate_with_readers
+from tooling.gitops import test_argocd_health as health
 from unit.api.test_contract import ROWS, from_row
-from unit.gitops import test_argocd_health as health
 
 SOURCES = Path(__file__).parent / "oracles"
 PACK = ROOT / "examples" / "argocd"

@@ -84,7 +84,7 @@ def make_test(directory, failing):
 
 def test_make_test_begins_with_the_sample():
     text = (TESTS.parent / "Makefile").read_text()
-    assert "--run sample tests/unit tests/sim" in text.partition("\ncheck-sample: ")[2].partition("\n\n")[0]
+    assert "--run sample tests/tooling tests/unit tests/sim" in text.partition("\ncheck-sample: ")[2].partition("\n\n")[0]
     assert "check-code check-sample" in text.partition("\ncheck: ")[2].partition("\n\n")[0]
     assert "\ntest: check " in text
 
@@ -95,7 +95,7 @@ def test_make_test_runs_all_the_others(tmp_path):
     rest = "-n 2 --dist worksteal --run rest"
     integration = "-n 2 --dist loadfile --ignore tests/integration/lab tests/integration"
     assert result.returncode == 0
-    assert ran == ["-m core tests/e2e", integration, f"{rest} tests/sim", f"{rest} tests/unit", "tests/integration/lab"]
+    assert ran == ["-m core tests/e2e", integration, f"{rest} tests/sim", f"{rest} tests/tooling tests/unit", "tests/integration/lab"]
 
 
 @pytest.mark.parametrize("failing", ["tests/unit", "tests/sim", "tests/integration", "tests/integration/lab", "tests/e2e"])
