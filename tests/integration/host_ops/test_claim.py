@@ -6,7 +6,7 @@ from sealcluster.core.ops import Claim, RunScript
 from sshkit.ops import do, done
 
 
-async def test_claim(m1):
+async def test_a_claim_writes_the_owner_and_can_be_repeated(m1):
     await done(m1, Claim("c1", "m1"))
     assert (m1.box.state / "owner").read_text() == "c1 m1\n"
     await done(m1, Claim("c1", "m1"))

@@ -21,7 +21,7 @@ def kubelet_conf(m1):
     return config
 
 
-async def test_init(m1, kubeadm):
+async def test_init_gives_kubeadm_its_files_and_keeps_the_configuration_private(m1, kubeadm):
     op = KubeadmInit(CONFIG, (File("/etc/kubernetes/audit-policy.yml", b"audit"),), "/var/lib/sealos/data/default")
     result = await done(m1, op)
     kept = m1.file("/var/lib/sealos/data/default/etc/kubeadm-init.yaml")
@@ -180,7 +180,7 @@ async def test_our_kubeconfig_is_kept_once_somebody_has_edited_it(m1, kubeadm):
     assert m1.file("/root/.kube/config").read_text() == OTHERS
 
 
-async def test_reset(m1, kubeadm):
+async def test_reset_removes_the_files_of_kubernetes_and_etcd(m1, kubeadm):
     await done(m1, KubeadmInit(CONFIG))
     for path in ("/etc/kubernetes/pki/ca.key", "/var/lib/etcd/member/wal", "/var/lib/kubelet/config.yaml"):
         m1.file(path).parent.mkdir(parents=True, exist_ok=True)

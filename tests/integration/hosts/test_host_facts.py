@@ -40,7 +40,7 @@ def everything_below(folder):
 ALL = FactsQuery(files=("/etc/hosts", "/etc/missing"), etcd=True, certificates=True, preflight=True, probe=(("127.0.0.1", 1),))
 
 
-async def test_a_bare_machine(m1):
+async def test_the_facts_of_a_bare_machine_have_its_identity_and_resources(m1):
     m1.free()
     port = m1.port()
     facts = await port.facts(ALL)
@@ -141,7 +141,7 @@ async def test_the_resolvers_behind_systemd_resolved_are_found(m1):
     assert (await m1.port().facts(FactsQuery())).nameservers == ("127.0.0.53", "100.100.2.136")
 
 
-async def test_units(m1):
+async def test_the_facts_have_the_state_of_each_installed_unit(m1):
     for folder, unit, state in (("/etc", "kubelet", "active"), ("/usr/lib", "registry", "failed")):
         m1.file(f"{folder}/systemd/system").mkdir(parents=True)
         m1.file(f"{folder}/systemd/system/{unit}.service").touch()
@@ -150,7 +150,7 @@ async def test_units(m1):
     assert facts.units == {"kubelet": "active", "registry": "failed"}
 
 
-async def test_a_master(m1):
+async def test_the_facts_of_a_control_plane_host_have_its_certificates(m1):
     pki = m1.file("/etc/kubernetes/pki")
     (pki / "etcd").mkdir(parents=True)
     m1.file("/etc/kubernetes/manifests").mkdir()

@@ -123,7 +123,7 @@ async def test_progress_is_what_the_host_has_stored(m1, tmp_path):
     assert told == sorted(told)
 
 
-async def test_missing(m1, tmp_path):
+async def test_a_part_is_missing_unless_the_store_or_the_registry_has_it(m1, tmp_path):
     digest, file = part(tmp_path, 1000)
     await m1.port().send(digest, file, OURS.cluster_id)
     placed, absent = "ab" * 32, "cd" * 32

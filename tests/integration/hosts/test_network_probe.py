@@ -89,7 +89,7 @@ def test_a_path_that_drops_only_packets_of_full_size_is_told_from_a_firewall_wit
     assert probe(host, pods=(PEER,)) == [Outcome.ANSWERED]
 
 
-def test_silence(pair):
+def test_dropped_packets_make_every_probe_silent(pair):
     host, peer = pair
     drop(peer, "INPUT")
     assert probe(host, pods=(PEER,), service="100.64.0.3", dns=BEYOND_THE_GATEWAY, dns_name=NAME) == [Outcome.SILENT] * 3

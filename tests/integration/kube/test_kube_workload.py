@@ -114,7 +114,7 @@ async def node(client: KubeClient) -> AsyncIterator[dict[str, Any]]:
     await client.delete(NODES, "w1")
 
 
-async def test_facts(workload: KubeWorkload, client: KubeClient, node: dict[str, Any]) -> None:
+async def test_the_facts_follow_the_nodes_of_the_cluster(workload: KubeWorkload, client: KubeClient, node: dict[str, Any]) -> None:
     conditions = [{"type": "Ready", "status": "True", "reason": "KubeletReady", "message": "ready"}]
     await client.patch(NODES, "w1", {"status": {"conditions": conditions}}, subresource="status")
     facts = await workload.facts()

@@ -70,7 +70,7 @@ def test_helm_finds_nothing_to_complain_about(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", cases())
-def test_golden(case: str) -> None:
+def test_the_rendered_chart_equals_its_golden_file(case: str) -> None:
     assert golden(case) == (GOLDEN / f"{case}.yaml").read_text()
 
 

@@ -70,7 +70,7 @@ def objects() -> list[dict[str, Any]]:
 
 
 @pytest.mark.timeout(1500)
-def test_kstatus_is_kstatus(ask: Ask, objects: list[dict[str, Any]]) -> None:
+def test_our_model_of_kstatus_agrees_with_the_real_one(ask: Ask, objects: list[dict[str, Any]]) -> None:
     found = ask([{"object": obj} for obj in objects])
     assert found == [kstatus(obj) for obj in objects]
     assert {"Current", "InProgress", "Failed", "Terminating", "Error"} == set(found)
@@ -78,7 +78,7 @@ def test_kstatus_is_kstatus(ask: Ask, objects: list[dict[str, Any]]) -> None:
 
 @pytest.mark.timeout(1500)
 @pytest.mark.parametrize("script", ["health.lua", "actions/discovery.lua", "actions/pause.lua", "actions/resume.lua"])
-def test_lua_is_lua(ask: Ask, objects: list[dict[str, Any]], script: str) -> None:
+def test_the_scripts_give_the_same_results_in_both_lua_interpreters(ask: Ask, objects: list[dict[str, Any]], script: str) -> None:
     text = (PACK / script).read_text()
     assert ask([{"object": obj, "script": text} for obj in objects]) == [argocd.run(text, obj) for obj in objects]
 

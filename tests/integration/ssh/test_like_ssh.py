@@ -128,7 +128,7 @@ LOGINS = (
 
 
 @pytest.mark.parametrize("prepare", LOGINS)
-def test_logins(desk, prepare):
+def test_we_log_in_with_the_same_configuration_as_openssh(desk, prepare):
     desk.configure(prepare(desk))
     desk.assert_both_log_in()
 

@@ -25,7 +25,7 @@ def load(name: str) -> ModuleType:
 
 
 @pytest.mark.parametrize("name", [*PAGES, "gen_screens"])
-def test_it_is_up_to_date(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_files_of_each_generator_are_up_to_date(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "argv", [f"{name}.py", "--check"])
     assert load(name).main() == 0
 

@@ -45,7 +45,7 @@ screens = load(ROOT / "hack/gen_screens.py", "sealdemo_screens")
         ("kept\r\ngone\r\ngone\x1b[1A\r\x1b[J", ["kept"]),
     ],
 )
-def test_the_screen(written: str, shown: list[str]) -> None:
+def test_the_screen_shows_the_same_lines_however_the_output_is_split(written: str, shown: list[str]) -> None:
     for size in (len(written), 1):  # whole, and character by character: a sequence may come in pieces
         screen = terminal.Screen(20)
         for start in range(0, len(written), size):

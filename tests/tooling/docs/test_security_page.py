@@ -18,7 +18,7 @@ def functions(path):
     return {node.name for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)}
 
 
-def test_there_are_rows():
+def test_the_rows_of_the_threat_model_are_found():
     assert len(ROWS) > 40
 
 

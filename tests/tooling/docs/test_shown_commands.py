@@ -33,7 +33,7 @@ def understand(words: tuple[str, ...], *, whole: bool = True) -> None:
 
 
 @pytest.mark.parametrize("shown", COMMANDS, ids=lambda shown: f"{shown.where} {' '.join(shown.words)[:60]}")
-def test_it_is_understood(shown: Shown, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_command_line_accepts_each_shown_command(shown: Shown, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     understand(shown.words, whole=shown.whole)
 

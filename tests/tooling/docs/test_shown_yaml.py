@@ -41,7 +41,7 @@ def check_sealcluster(document: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(("where", "document"), SHOWN, ids=[where for where, _ in SHOWN])
-def test_it_is_what_it_says(where: str, document: Any) -> None:
+def test_each_shown_document_is_valid_for_its_kind(where: str, document: Any) -> None:
     match kind_of(document):
         case "SealCluster":
             check_sealcluster(document)

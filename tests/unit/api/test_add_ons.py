@@ -75,7 +75,7 @@ def test_a_bad_entry_gets_one_error(entry, field, message):
         {"ref": "registry.example/traefik:v1", "values": {"replica": 3}},
     ],
 )
-def test_a_good_entry(entry):
+def test_a_valid_entry_has_no_errors(entry):
     assert errors(entry) == []
 
 

@@ -95,7 +95,7 @@ def test_status_starts_unobserved() -> None:
     ("text", "days"),
     [("10y", 3650), ("2w", 14), ("30d", 30), ("12h", 0.5), ("30m", 1 / 48), ("90s", 90 / 86400)],
 )
-def test_durations(text: str, days: float) -> None:
+def test_durations_are_parsed(text: str, days: float) -> None:
     assert duration(text) == datetime.timedelta(days=days)
 
 
@@ -105,7 +105,7 @@ def test_other_durations_are_refused(text: str) -> None:
         duration(text)
 
 
-def test_addresses_and_networks() -> None:
+def test_only_canonical_ipv4_addresses_and_networks_are_accepted() -> None:
     assert is_ipv4("10.0.0.1")
     assert not any(map(is_ipv4, ["10.0.0", "10.0.0.256", "::1", "10.0.0.1/32", " 10.0.0.1", "010.0.0.1"]))
     assert is_ipv4_network("10.0.0.0/8")

@@ -38,6 +38,6 @@ def test_other_texts_are_refused(text: str) -> None:
         starts(text, 0.0, BERLIN)
 
 
-def test_time_zones() -> None:
+def test_only_names_of_real_time_zones_are_found() -> None:
     assert time_zone("Europe/Berlin") == BERLIN
     assert [time_zone(name) for name in ("Europe/Atlantis", "Europe", "../etc/passwd")] == [None] * 3

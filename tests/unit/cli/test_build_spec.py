@@ -27,7 +27,7 @@ def shape(*images, **more):
         ("10.0.0.8/30", [("10.0.0.9", None), ("10.0.0.10", None)]),
     ],
 )
-def test_addresses(text, found):
+def test_the_addresses_of_an_option_are_parsed(text, found):
     assert parse_addresses(text, "--masters") == found
 
 
@@ -82,7 +82,7 @@ def test_an_invalid_bastion_is_refused():
         ("docker-archive:/x/flannel.tar", "flannel"),
     ],
 )
-def test_names_of_images(ref, name):
+def test_the_name_of_an_image_follows_from_its_reference(ref, name):
     assert image_name(ref) == name
 
 

@@ -30,7 +30,7 @@ def known(cli):
     return cli
 
 
-def test_version(cli):
+def test_version_prints_text_json_and_yaml(cli):
     assert cli("version").out == f"sealcluster {metadata.version('sealcluster')}\n"
     assert json.loads(cli("version", "-o", "json").out)["apiVersion"] == "sealcluster.io/v1alpha1"
     assert cli("version", "-o", "yaml").out.startswith("version:")

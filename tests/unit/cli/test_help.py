@@ -36,7 +36,7 @@ def test_help_shows_no_python_types(name: str) -> None:
     ("name", "usage"),
     [("run", "[OPTIONS] [IMAGE...]"), ("status", "[OPTIONS] [CLUSTER]"), ("exec", "[OPTIONS] -- COMMAND..."), ("version", "[OPTIONS]")],
 )
-def test_the_usage_line(name: str, usage: str) -> None:
+def test_the_usage_line_names_the_arguments(name: str, usage: str) -> None:
     assert shown(name).splitlines()[0].endswith(f"{name} {usage}")
 
 

@@ -207,7 +207,7 @@ def test_a_link_out_of_the_directory_is_refused(image, tmp_path: Path) -> None:
         (("check", "registry.example/app:v1"), "not a built-in image"),
     ],
 )
-def test_bad_arguments(image, words, message: str) -> None:
+def test_bad_arguments_end_with_a_message_and_exit_code_2(image, words, message: str) -> None:
     assert message in image(*words, code=2)
 
 

@@ -31,7 +31,7 @@ FAILED = Evidence(
 PULL = Evidence("pull-images", "pull images for amd64", "ImagePullFailed", "pulling x: 503", 1_799_999_000.0)
 
 
-def test_the_text(golden):
+def test_the_text_of_failed_steps_equals_its_golden_file(golden):
     golden("logs.txt", "\n".join(failure_details.lines((PULL, FAILED), 5)) + "\n")
     assert failure_details.lines((), 5) == ["no failed steps"]
     assert len(failure_details.lines((FAILED,), 0)) == 3 + 1 + 30 + 1 + 1

@@ -28,7 +28,7 @@ def refs(images, network=None, before=None):
         ([f"labring/{ROOT}"], None, [f"labring/{ROOT}"]),
     ],
 )
-def test_a_new_cluster(images, network, expected):
+def test_the_pod_network_of_a_new_cluster_follows_from_its_images_and_options(images, network, expected):
     assert refs(images, network) == expected
 
 

@@ -168,7 +168,7 @@ def test_what_is_no_kubeconfig_of_ours_is_not_registered_until_it_is_mended(text
 
 
 @pytest.mark.parametrize("how", ["unlabelled", "deleted", "gone"])
-def test_it_goes(how):
+def test_the_registration_is_removed_with_the_cluster_or_its_label(how):
     async def tell(model):
         model.see(ready=True)
         assert await model.found()

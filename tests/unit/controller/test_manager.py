@@ -42,7 +42,9 @@ def adapters() -> Any:
         ([(None, OLD), (None, OLD)], ["u1", "u1"]),
     ],
 )
-def test_order(events: list[tuple[str | None, dict[str, str]]], calls: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_registrar_follows_the_newest_object_in_any_order_of_events(
+    events: list[tuple[str | None, dict[str, str]]], calls: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     registrar: list[str] = []
     updates: list[str] = []
     running: list[str] = []

@@ -15,7 +15,7 @@ def test_nothing_set_is_a_pod_that_watches_everything() -> None:
     assert settings.instance
 
 
-def test_everything_set() -> None:
+def test_variables_of_the_environment_become_settings() -> None:
     environment = {
         "SEALCLUSTER_NAMESPACES": "a, b,",
         "SEALCLUSTER_KUBECONFIG": "/k",
@@ -62,7 +62,7 @@ def test_variables_that_kubernetes_makes_for_services_are_no_settings() -> None:
 
 
 @pytest.mark.parametrize(("text", "size"), [("1000", 1000), ("2k", 2000), ("40Gi", 40 << 30), ("1T", 10**12)])
-def test_a_size(text: str, size: int) -> None:
+def test_the_limit_of_the_store_is_parsed_as_a_size(text: str, size: int) -> None:
     assert settings_from({"SEALCLUSTER_STORE_LIMIT": text}).store_limit == size
 
 

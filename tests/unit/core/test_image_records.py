@@ -32,7 +32,7 @@ HUB = Origin(docker_hub=True)
         (BUILT, f"labring/{OLD}", None, "amd64", "", None),
     ],
 )
-def test_the_request(record, ref, recipe, arch, digest, origin):
+def test_the_digest_and_origin_of_a_request_follow_from_the_record(record, ref, recipe, arch, digest, origin):
     state = StateRecord.loads(StateRecord("id", images={"k": record} if record else {}).dumps())
     request = request_for(state, ClusterImage(name="k", ref=ref, recipe=recipe), arch)
     assert (request.digest, request.origin) == (digest, origin)

@@ -18,7 +18,7 @@ def read(journal=(), jobs=()):
     return host_records.journal_and_jobs(list(journal), list(jobs))
 
 
-def test_journal_entry():
+def test_a_line_of_the_journal_is_parsed():
     entry = host_records.journal_entry(journal_line())
     assert entry == JournalEntry("rootfs", D1, 1, "done", 0, 100.0)
 
@@ -81,12 +81,12 @@ def test_broken_job_lines_are_skipped():
 
 
 @pytest.mark.parametrize(("content", "expected"), [("", None), ("c1 m1\n", Owner("c1", "m1")), ("c1", Owner("c1", "")), ("\n", None)])
-def test_owner(content, expected):
+def test_the_owner_file_is_parsed(content, expected):
     assert host_records.owner(content) == expected
 
 
 @pytest.mark.parametrize(("content", "expected"), [("", 0), ("c1 7\n", 7), ("c1\n", 0), ("c1 x\n", 0)])
-def test_fence(content, expected):
+def test_the_fencing_number_is_parsed(content, expected):
     assert host_records.fence(content) == expected
 
 
@@ -103,7 +103,7 @@ BLOCK = "# BEGIN sealcluster\n10.0.0.1 sealos.hub\n# END sealcluster\n"
         ("# BEGIN sealcluster\n# END sealcluster\n", ""),
     ],
 )
-def test_hosts_block(content, expected):
+def test_our_block_is_found_in_the_hosts_file(content, expected):
     assert host_records.hosts_block(content) == expected
 
 

@@ -21,7 +21,7 @@ from sealcluster.host.scripts import program
         (Job("claim", "d", ops.Claim("c", "m1")), ""),
     ],
 )
-def test_unit_of(job, unit):
+def test_each_job_names_the_unit_that_it_depends_on(job, unit):
     assert unit_of(job.op) == unit
 
 

@@ -7,7 +7,7 @@ from sealcluster.host import linux
 
 
 @pytest.mark.parametrize(("said", "meant"), [("x86_64", "amd64"), ("aarch64", "arm64"), ("mips", "mips")])
-def test_architectures(said, meant):
+def test_architectures_get_their_oci_names(said, meant):
     assert linux.oci_arch(said) == meant
 
 
@@ -19,7 +19,7 @@ def test_timestamps_with_and_without_nanoseconds(said, meant):
 
 
 @pytest.mark.parametrize(("said", "meant"), [("systemd 252 (252.38-1~deb12u1)", 252), ("systemd 257.3", 257), ("", 0), ("nonsense", 0)])
-def test_systemd_version(said, meant):
+def test_the_version_of_systemd_is_parsed(said, meant):
     assert linux.systemd_version(said) == meant
 
 

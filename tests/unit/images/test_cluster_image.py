@@ -18,7 +18,7 @@ def described(labels: dict[str, str] | None = None, env: tuple[str, ...] = tuple
     return describe("kubernetes", "registry.example/kubernetes:v1", DIGEST, "amd64", given)
 
 
-def test_a_rootfs() -> None:
+def test_a_rootfs_image_is_described_by_its_labels_and_environment() -> None:
     info = described()
     assert (info.type, info.version, info.digest) == ("rootfs", "v1.34.4", f"sha256:{DIGEST}")
     assert info.env == {"criData": "/var/lib/containerd", "registryData": "/var/lib/registry", "defaultVIP": "10.103.97.2"}

@@ -51,7 +51,7 @@ def test_the_most_specific_entry_of_the_same_host(auths: dict[str, tuple[str, st
         (["=,;", "\x00"], []),
     ],
 )
-def test_challenges(headers: list[str], expected: list[Challenge]) -> None:
+def test_authentication_challenges_are_parsed(headers: list[str], expected: list[Challenge]) -> None:
     assert parse_challenges(headers) == expected
 
 

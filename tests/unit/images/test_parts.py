@@ -132,7 +132,7 @@ def test_small_files_are_texts_that_configs_may_change(store: ContentStore) -> N
         (files({"registry/docker/registry/v2/repositories/a/_manifests/tags/v1/current/link": b"sha256:" + b"a" * 500}), TooLarge),
     ],
 )
-def test_what_is_refused(layer: bytes, error: type[ImageCorrupt], store: ContentStore) -> None:
+def test_unsafe_or_corrupt_layers_are_refused(layer: bytes, error: type[ImageCorrupt], store: ContentStore) -> None:
     with pytest.raises(error):
         cut(store, layer)
 

@@ -26,7 +26,7 @@ DIGEST = "sha256:" + "a" * 64
         ("docker://registry.example/a:v1", "registry.example/a:v1", "registry.example"),
     ],
 )
-def test_registry_references(text: str, canonical: str, host: str) -> None:
+def test_a_registry_reference_is_parsed_into_its_canonical_form(text: str, canonical: str, host: str) -> None:
     reference = parse_reference(text)
     assert isinstance(reference, RegistryReference)
     assert (str(reference), reference.host) == (canonical, host)
@@ -39,7 +39,7 @@ def test_the_digest_decides() -> None:
     assert reference.tag_or_digest == DIGEST
 
 
-def test_archives() -> None:
+def test_a_reference_to_an_archive_is_parsed() -> None:
     assert parse_reference("oci-archive:/a/b.tar") == ArchiveReference("oci-archive", "/a/b.tar")
     assert parse_reference("docker-archive:b.tar:x:v1") == ArchiveReference("docker-archive", "b.tar", "x:v1")
 

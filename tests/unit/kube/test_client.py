@@ -53,7 +53,7 @@ async def test_a_refused_request_is_not_retried(api: ScriptedAPI, client: KubeCl
     assert len(api.asked) == 1
 
 
-async def test_an_absent_object(api: ScriptedAPI, client: KubeClient) -> None:
+async def test_get_raises_for_an_absent_object_but_find_and_delete_do_not(api: ScriptedAPI, client: KubeClient) -> None:
     api.will(404, 404, 404)
     with pytest.raises(NotFound, match="getting SealCluster ns/a"):
         await client.get(SEALCLUSTERS, "a", "ns")

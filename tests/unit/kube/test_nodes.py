@@ -93,7 +93,7 @@ def test_a_malformed_taints_annotation_removes_nothing(annotation: str) -> None:
     ("deployments", "ready"),
     [([], True), ([{"status": {"readyReplicas": 1}}], True), ([{"status": {}}], False), ([{}, {"status": {"readyReplicas": 2}}], True)],
 )
-def test_dns(deployments: list[dict[str, Any]], ready: bool) -> None:
+def test_dns_is_ready_with_one_ready_replica_or_without_a_deployment(deployments: list[dict[str, Any]], ready: bool) -> None:
     assert dns_ready(deployments) is ready
 
 

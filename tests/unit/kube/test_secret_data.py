@@ -12,7 +12,7 @@ def auths(text: str) -> dict[str, tuple[str, str]]:
     return registry_auths([("Secret x/y", {".dockerconfigjson": text.encode()})])
 
 
-def test_docker_config() -> None:
+def test_both_forms_of_credentials_in_a_docker_config_are_read() -> None:
     encoded = base64.b64encode(b"user:pa:ss").decode()
     text = f'{{"auths": {{"a.example": {{"auth": "{encoded}"}}, "b.example": {{"username": "u", "password": "p"}}}}}}'
     assert auths(text) == {"a.example": ("user", "pa:ss"), "b.example": ("u", "p")}

@@ -71,7 +71,7 @@ def test_other_requests_are_left_alone(other):
     assert undecided(other) is None
 
 
-async def test_decisions(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_approval_and_denial_patch_the_request_and_tolerate_a_conflict(api: ScriptedAPI, monkeypatch: pytest.MonkeyPatch) -> None:
     workloads = pools(api, ManualClock(), monkeypatch)
     workload = workloads.open("t/demo", [ApiServer("m1", "127.0.0.1", 6443)], "d", PKI(("a", "b"), ("a", "b"), ("a", "b"), ("a", "b"), "x"))
     api.will((200, {"items": [request(), request(username="x")]}), (200, {}), (409, {"reason": "Conflict", "message": "was modified"}))

@@ -63,7 +63,7 @@ def test_api_server_names_have_no_duplicates():
     assert leaf.addresses == ("10.96.0.1", "10.0.0.11", "127.0.0.1", "10.103.97.2")
 
 
-def test_etcd_names():
+def test_certificates_of_etcd_have_the_additional_names():
     cluster = ClusterIdentity("e", etcd_server_sans=("etcd.example", "192.0.2.1"), etcd_peer_sans=("10.0.0.12",))
     leaves = {leaf.name: leaf for leaf in expected_certificates(SECOND, cluster, 34)}
     assert leaves["etcd/server"].dns_names == ("m2", "localhost", "etcd.example")

@@ -82,7 +82,7 @@ def test_openssl_accepts_it_strictly(tmp_path, algorithm):
     assert (done.returncode, done.stdout.strip()) == (0, "leaf.pem: OK"), done.stderr
 
 
-def test_validity_period(ca):
+def test_a_certificate_is_backdated_and_lasts_as_long_as_asked(ca):
     facts = read_certificate(sign(request(), LEAF, ca, YEARS, NOW), "x")
     assert facts.not_before == NOW - timedelta(minutes=5)
     assert facts.not_after == NOW + YEARS

@@ -99,5 +99,5 @@ def test_what_is_no_pem_at_all(text):
 
 @quick
 @given(st.text(max_size=80) | st.lists(st.sampled_from(["== a", "== ", "== ../../x", "line", ""]), max_size=5).map("\n".join))
-def test_requests_by_name(output):
+def test_any_output_is_parsed_into_requests_by_name(output):
     assert all(isinstance(v, str) for v in parse_requests(output).values())

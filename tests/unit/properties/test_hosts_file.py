@@ -64,7 +64,7 @@ def batch(lines, rows):
 
 @many
 @given(batch(theirs.filter(lambda lines: not set(lines) & set(MARKS)), entries))
-def test_there_and_back(directory, cases):
+def test_adding_and_removing_our_block_restores_the_file(directory, cases):
     for (lines, block), (once, twice, none) in zip(cases, rounds(directory, [(text_of(ls), b) for ls, b in cases]), strict=True):
         contradicted = "sealos.hub" in block
         as_it_was = once.replace("#sealcluster-disabled# ", "").replace(f"{OTHER_NAMES}\n", "") if contradicted else once

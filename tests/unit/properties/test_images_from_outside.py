@@ -43,7 +43,7 @@ def refused(error):
 
 @quick
 @given(mutated(MANIFEST))
-def test_a_manifest(document):
+def test_any_manifest_is_read_or_refused(document):
     try:
         found = parse_manifest(load_json(as_json(document), "x"), LIMITS, "x")
     except TerminalError as error:
@@ -54,7 +54,7 @@ def test_a_manifest(document):
 
 @quick
 @given(mutated(INDEX))
-def test_an_index(document):
+def test_any_index_is_read_or_refused(document):
     try:
         data = load_json(as_json(document), "x")
         if is_index(data):
@@ -65,7 +65,7 @@ def test_an_index(document):
 
 @quick
 @given(mutated(CONFIG))
-def test_a_configuration(document):
+def test_any_configuration_is_read_or_refused(document):
     try:
         config = parse_config(load_json(as_json(document), "x"), "x")
         check_platform(config, "amd64", "x")
@@ -143,7 +143,7 @@ def whole():
 
 @quick
 @given(st.sampled_from(["index", "manifest", "config", "docker"]), st.data())
-def test_an_archive(tmp_path_factory, part, data):
+def test_any_archive_is_read_or_refused(tmp_path_factory, part, data):
     manifest, index = whole()
     docker = [{"Config": "config.json", "RepoTags": ["a:b"], "Layers": ["layer.tar"]}]
     documents = {"index": index, "manifest": manifest, "config": CONFIG, "docker": docker}

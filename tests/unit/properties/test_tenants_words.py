@@ -35,7 +35,7 @@ SECRET = "canary2b7e1516"
 # --- Secrets -------------------------------------------------------------------------------------------------------------------
 @quick
 @given(st.dictionaries(st.sampled_from([*secret_data.CREDENTIAL_KEYS, "other"]), junk | st.just(SECRET.encode()), max_size=4))
-def test_credentials(data):
+def test_any_credentials_are_read_or_refused_and_never_shown(data):
     if data.get("username") == SECRET.encode():
         del data["username"]  # it is none
     try:
@@ -53,7 +53,7 @@ DOCKER = {"auths": {"registry.example": {"auth": "dXNlcjpjYW5hcnkyYjdlMTUxNg=="}
 
 @quick
 @given(mutated(DOCKER).map(as_json) | junk | deep.map(str.encode))
-def test_pull_secrets(text):
+def test_any_pull_secret_is_read_or_refused_and_never_shown(text):
     try:
         auths = secret_data.registry_auths([("Secret a/b", {".dockerconfigjson": text})])
     except TerminalError as error:
@@ -68,7 +68,7 @@ def test_pull_secrets(text):
     st.text(max_size=120)
     | st.sampled_from(["*" * 500 + " ssh-ed25519 AAAA", "|1|x|y ssh-ed25519 AAAA", "@cert-authority * x", "[a]:b c d"])
 )
-def test_known_hosts(text):
+def test_any_known_hosts_text_is_read_or_refused(text):
     try:
         trust = Trust.of(HostKeyPolicy(known_hosts=text, pinned=text[:50] or None), "m1", "10.0.0.1", 22)
     except TerminalError as error:
@@ -91,7 +91,7 @@ def test_every_field_of_a_record_comes_back():
 
 @quick
 @given(mutated(json.loads(FULL.dumps())).map(as_json) | junk | deep.map(str.encode))
-def test_a_state_record(text):
+def test_any_state_record_is_read_or_refused(text):
     for data in ({STATE_KEY: text}, {PACKED_KEY: gzip.compress(text)}, {PACKED_KEY: text}, {}):
         try:
             unpack_state(data, "Secret a/b").dumps()
@@ -128,7 +128,7 @@ OBJECT = {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metad
 
 @quick
 @given(mutated(OBJECT))
-def test_an_object(document):
+def test_any_manifest_is_parsed_or_refused_with_its_errors(document):
     try:
         problems = validate(parse(document).spec) if isinstance(document, dict) else []
     except InvalidSealCluster as error:
@@ -215,7 +215,7 @@ DOCUMENTS = list(yaml.safe_load_all((Path(__file__).parents[2] / "golden/cluster
 
 @few
 @given(st.sampled_from(range(len(DOCUMENTS))), st.data())
-def test_a_clusterfile(number, data):
+def test_any_clusterfile_is_converted_or_refused(number, data):
     documents = list(DOCUMENTS)
     documents[number] = data.draw(mutated(documents[number]))
     try:
@@ -285,7 +285,7 @@ KUBECONFIG = {
 
 @few
 @given(mutated(KUBECONFIG))
-def test_a_kubeconfig(document):
+def test_any_kubeconfig_is_loaded_or_refused_and_never_shown(document):
     async def load(text):
         transport = await Transport.from_text(text)
         await transport.close()

@@ -44,7 +44,7 @@ INPUTS = ClusterfileInputs(
 )
 
 
-def test_golden():
+def test_the_clusterfile_equals_its_golden_file():
     assert render_clusterfile(INPUTS) == (GOLDEN / "demo.yaml").read_text()
 
 

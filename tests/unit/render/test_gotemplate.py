@@ -119,7 +119,7 @@ _DOUBLING = '{{ $x := "aaaaaaaaaaaaaaaa" }}' + "{{ $x = printf `%s%s` $x $x }}" 
     ],
     ids=lambda template: template[:30],
 )
-def test_is_bounded(template: str) -> None:
+def test_a_template_that_exceeds_a_limit_is_refused(template: str) -> None:
     data = {"big": "ab" * 20_000, "list": ["x"] * 2_000}
     with pytest.raises(TemplateError):
         render(template, data, name="bomb.tmpl")

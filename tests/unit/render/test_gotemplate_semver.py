@@ -29,7 +29,7 @@ from unit.render.gotemplate_go import ask
         (">=1.27.0-0", "v1.28.0-rc.1", True),
     ],
 )
-def test_constraints(constraint: str, version: str, expected: bool) -> None:
+def test_versions_are_compared_with_constraints(constraint: str, version: str, expected: bool) -> None:
     assert satisfies(constraint, version) is expected
 
 

@@ -29,7 +29,7 @@ def flags(component):
 
 
 @pytest.mark.parametrize(("name", "text"), [pytest.param(*case, id=case[0]) for case in cases()])
-def test_golden(name, text):
+def test_each_configuration_equals_its_golden_file(name, text):
     assert text == (GOLDEN / name).read_text()
 
 
@@ -211,7 +211,7 @@ def test_certificates_follow_the_declared_validity(minor):
     assert found.get("caCertificateValidityPeriod") == ("87600h0m0s" if minor >= 31 else None)
 
 
-def test_go_durations():
+def test_durations_are_written_as_go_writes_them():
     assert go_duration(timedelta(days=1, minutes=2, seconds=3.7)) == "24h2m3s"
 
 

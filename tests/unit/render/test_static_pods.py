@@ -24,7 +24,7 @@ def haproxy(masters=MASTERS):
 
 
 @pytest.mark.parametrize("file", [*lvscare(), *haproxy()], ids=lambda file: Path(file.path).name)
-def test_golden(file):
+def test_each_file_equals_its_golden_file(file):
     assert file.content.decode() == (GOLDEN / Path(file.path).name).read_text()
 
 

@@ -53,7 +53,7 @@ def test_lvscare_files_equal_those_rendered_for_one_worker(node_ip):
     assert files("lvscare", node_ip) == expected
 
 
-def test_haproxy_files():
+def test_haproxy_files_equal_those_rendered_for_one_worker():
     assert files("haproxy", "10.0.7.9") == haproxy_files(image="r/haproxy:v1", port=6443, api_servers=SERVERS)
 
 

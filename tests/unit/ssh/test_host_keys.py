@@ -30,7 +30,7 @@ CASES = {
 
 
 @pytest.mark.parametrize(("policy", "shown", "accepted"), CASES.values(), ids=CASES)
-def test_policy(policy, shown, accepted):
+def test_a_host_key_is_accepted_only_if_the_policy_trusts_it(policy, shown, accepted):
     assert Trust.of(policy, "h1", "10.0.0.1", 22).accepts(shown) is accepted
 
 

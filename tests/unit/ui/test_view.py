@@ -88,7 +88,7 @@ def test_backups_are_before_now_and_certificates_behind() -> None:
 
 
 @pytest.mark.parametrize(("seconds", "text"), [(0, "0 s"), (59.6, "1 min"), (200, "3 min 20 s"), (90000, "1 d 1 h"), (-5, "0 s")])
-def test_lengths(seconds: float, text: str) -> None:
+def test_lengths_of_time_are_formatted(seconds: float, text: str) -> None:
     assert length(timedelta(seconds=seconds)) == text
 
 
