@@ -1,0 +1,57 @@
+"""The GitHub workflows are valid, can only read the repository, and run actions at fixed commits."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from labkit.manifests import ROOT
+from labkit.tools import SHELLCHECK
+from sealab.gobuild.toolchain import go, go_env
+
+WORKFLOWS = sorted((ROOT / ".github/workflows").glob("*.y*ml"))
+ACTIONLINT_MODULE = Path(__file__).parent / "actionlint"
+"""The Go module that pins actionlint. Go compiles the program on first use, and keeps it in its cache."""
+
+each_workflow = pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.name)
+
+
+def actionlint(workflow: str) -> subprocess.CompletedProcess[str]:
+    """Run actionlint on the text of a workflow."""
+    command = [go(), "tool", "actionlint", "-no-color", f"-shellcheck={SHELLCHECK}", "-"]
+    return subprocess.run(command, cwd=ACTIONLINT_MODULE, env=go_env(), input=workflow, capture_output=True, text=True, check=False)
+
+
+def steps_of(path: Path) -> list[dict]:
+    """Return the steps of all jobs of a workflow."""
+    jobs = yaml.safe_load(path.read_text())["jobs"]
+    return [step for job in jobs.values() for step in job["steps"]]
+
+
+def test_a_workflow_runs_make_check():
+    assert "make check" in [step.get("run") for path in WORKFLOWS for step in steps_of(path)]
+
+
+@each_workflow
+def test_actionlint_accepts_the_workflow_but_not_a_misspelled_copy(path):
+    # Both runs are in one test, because two parallel tests would each compile actionlint.
+    valid = actionlint(path.read_text())
+    assert valid.returncode == 0, valid.stdout + valid.stderr
+    misspelled = actionlint(path.read_text().replace("runs-on:", "run-on:"))
+    assert misspelled.returncode == 1
+    assert 'unexpected key "run-on"' in misspelled.stdout
+
+
+@each_workflow
+def test_the_workflow_can_only_read_the_repository(path):
+    workflow = yaml.safe_load(path.read_text())
+    assert workflow["permissions"] == {"contents": "read"}
+    assert [name for name, job in workflow["jobs"].items() if "permissions" in job] == []
+
+
+@each_workflow
+def test_every_action_is_pinned_to_a_commit(path):
+    actions = [step["uses"] for step in steps_of(path) if "uses" in step]
+    assert [action for action in actions if not re.search(r"@[0-9a-f]{40}$", action)] == []
