@@ -61,7 +61,8 @@ OPERATION: Mapping[Reason, Entry] = {
         C.CONTROL_PLANE_INITIALIZED,
         TERMINAL,
         "The cluster's state record is damaged, older than the cluster, or written by a newer release.",
-        "Run the newer release, or restore the record from a backup. It cannot be rebuilt from the hosts.",
+        "Run the newer release, or restore the record from a backup. Without a backup, `sealcluster recover --from-host` rebuilds it "
+        "in a new state directory.",
     ),
     Reason.KUBEADM_INIT_FAILED: for_cluster(
         C.CONTROL_PLANE_INITIALIZED,
@@ -86,7 +87,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.FENCED: for_cluster(
         C.READY,
         TRANSIENT,
-        "Another operator has taken over this cluster, and this one has stopped working on it. It takes the cluster over again when nobody "
+        "Another operator now manages this cluster, and this one has stopped working on it. It resumes when nobody "
         "has changed the state record or the status for 5 minutes.",
         "Nothing, if the other operator is gone. Otherwise stop one of the two.",
     ),
@@ -119,7 +120,7 @@ OPERATION: Mapping[Reason, Entry] = {
         DEGRADED,
         "An etcd member is unhealthy. Until it recovers, control-plane hosts are only changed to repair it.",
         "Bring the member's host back, or remove the host from spec.hosts. If half of the members or more are lost for good, etcd has no "
-        "quorum: restore it from a snapshot.",
+        "quorum: restore it from a surviving member or a snapshot.",
     ),
     Reason.ETCD_FULL: for_cluster(
         C.ETCD_HEALTHY,

@@ -78,7 +78,7 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.UPGRADE_NOT_SUPPORTED: for_cluster(
         C.SPEC_VALID,
         TERMINAL,
-        "The root file system image has a Kubernetes version that the running cluster cannot change to: an older one to which it has no way back, or one "
+        "The root file system image has a Kubernetes version that the running cluster cannot change to: an older one to which it cannot roll back, or one "
         "several minor versions ahead without images of the versions in between. Or its programs refuse a flag or a feature gate of the cluster.",
         "The message names the versions that are missing or possible, or the flags. Nothing has been changed on the hosts.",
     ),
@@ -212,7 +212,8 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.UNSUPPORTED_IMAGE: for_cluster(
         C.IMAGE_AVAILABLE,
         TERMINAL,
-        "An image is no sealos cluster image with containerd or calls the program sealos, or not exactly one image has a root file system.",
+        "An image is not a cluster image in the format of sealos with containerd, or it calls the program sealos. "
+        "Or no image, or more than one, has a root file system.",
         "Use a supported image. The message says what is unsupported.",
     ),
     Reason.IMAGE_NOT_FOUND: for_cluster(
