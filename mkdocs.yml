@@ -26,8 +26,9 @@ nav:
   - Support and limits: choosing.md
   - Quickstart: quickstart.md
   - Concepts: concepts.md
+  - Production checklist: production.md
   - Coming from sealos: from-sealos.md
-  - Take over a running cluster: adoption.md
+  - Adopt a running cluster: adoption.md
 - Install:
   - Releases: releases.md
   - The operator: operator.md
@@ -35,25 +36,29 @@ nav:
   - Air gap: airgap.md
   - GitOps: gitops.md
   - Upgrading SealCluster: upgrading.md
-- Operate:
-  - Add-ons: add-ons.md
-  - Storage: storage.md
-  - Registries for workloads: registries.md
+- Prepare:
   - Hosts: hosts.md
   - SSH: ssh.md
   - Addresses: addresses.md
-  - Health of the pod network: pod-network.md
   - Control-plane address: control-plane-address.md
-  - Logins for people: logins.md
+  - Pod network: pod-network.md
   - Hardening: security.md
+- Run workloads:
+  - Add-ons: add-ons.md
+  - Storage: storage.md
+  - Ingress and load balancers: ingress.md
+  - Private registries: registries.md
+  - Logins for people: logins.md
+- Operate:
   - Change a running cluster: operations.md
   - Upgrades and settings: upgrades.md
   - Certificates: certificates.md
   - Backups: backups.md
   - Delete a cluster: delete.md
-  - Live page: ui.md
+- Diagnose:
   - Troubleshooting: troubleshooting.md
   - Runbooks: runbooks.md
+  - Live page: ui.md
 - Reference:
   - Command line: cli.md
   - API: api.md

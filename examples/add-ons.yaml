@@ -1,4 +1,4 @@
-# A cluster with all built-in add-ons, somebody else's chart, and a mirror of Docker Hub.
+# A cluster with the standard add-ons, MetalLB, Traefik, a Helm chart, and a registry mirror for Docker Hub.
 apiVersion: sealcluster.io/v1alpha1
 kind: SealCluster
 metadata:

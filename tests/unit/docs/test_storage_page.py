@@ -9,7 +9,7 @@ from labkit.manifests import ROOT
 from sealcluster.api import Rollout
 from sealcluster.core.gates import first_unhealthy
 
-BLOCK = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/storage.md").read_text(), re.DOTALL)[1]
+BLOCK = re.search(r"```yaml\n(spec:\n  rollout:.*?)```", (ROOT / "docs/storage.md").read_text(), re.DOTALL)[1]
 GATES = Rollout.model_validate(yaml.safe_load(BLOCK)["spec"]["rollout"]).gates
 CHECKED = "2026-01-01T00:00:00Z"
 
