@@ -85,6 +85,8 @@ def apply_request(
 
 def _end(context: Context, command: str, records: Records, report: Report, wait: WaitOptions) -> NoReturn:
     """Hands a Ready cluster over if it is to manage itself, then exits with a code that tells the result."""
+    if command == "run" and report.ready:
+        print_message("before you use the cluster in production, follow the checklist in docs/production.md")
     if not report.ready or operator_entry(report.view.spec) is None:
         raise typer.Exit(0 if report.ready else errors.BLOCKED)
     from sealcluster.cli.self_managed import follow, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none

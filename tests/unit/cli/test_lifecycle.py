@@ -21,6 +21,12 @@ def test_run_creates_a_cluster_and_prints_how_to_use_it(cli):
     assert cli.environment.opened == cli.environment.closed
 
 
+def test_only_run_ends_with_the_production_checklist(cli):
+    cli.machines("a")
+    assert cli.run().err.endswith("follow the checklist in docs/production.md\n")
+    assert "checklist" not in cli("retry").err
+
+
 def test_fingerprints_of_keys_accepted_on_first_use_are_printed_once(cli):
     machines = cli.machines("a")
     first, second = cli.run(), cli.run()
