@@ -48,7 +48,7 @@ def test_the_quickstart_makes_a_cluster_from_a_release(site):
     assert f"sealcluster {own_version()}" in printed.splitlines()
 
     def describe(name, machine):
-        hosts = [("10.0.0.11-10.0.0.13", machine.address), (" --nodes 10.0.0.21,10.0.0.22", "")]
+        hosts = [("10.0.0.11-10.0.0.13", machine.address), (" --nodes 10.0.0.21,10.0.0.22 --with standard", "")]
         names = ("--name demo > demo.yaml", f"--name {name} > {name}.yaml")
         images = ("kubernetes:v1.37.3", f"{here.registry.address}/kubernetes:{KUBERNETES} {here.registry.address}/lab-cni:v1")
         enter(shown("sealcluster gen", *hosts, names, images))

@@ -143,6 +143,35 @@ def it_manages_both_again(own):
     assert own.site.lab.machines["m5"].exec("kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes -l after=restore -o name").stdout
 
 
+def it_starts_without_the_pod_network_and_repairs_it(own):
+    own.cluster.kubectl("delete", "daemonset", "kube-flannel-ds", "-n", "kube-flannel")
+    for machine in own.hosts.values():
+        machine.exec("rm -f /etc/cni/net.d/10-flannel.conflist")
+    own.cluster.kubectl("delete", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns", "--wait=false")
+    own.cluster.kubectl("delete", "pods", "-n", OWN[1], "--all", "--grace-period=0", "--force")
+    wait_for("the DaemonSet", lambda: own.cluster.get("daemonsets", "-n", "kube-flannel")["items"], 900, every=5)
+    own.cluster.kubectl("rollout", "status", "deployment/coredns", "-n", "kube-system", "--timeout=600s", timeout=620)
+    own.wait(*OWN)
+
+
+def it_outlasts_new_authorities(own):
+    before = own.cluster.kubeconfig.read_text()
+    assert "default is ready and manages itself" in own.command("rotate-authorities", "--retire", "--yes").stderr
+    assert own.cluster.kubeconfig.read_text() != before
+    assert_replicas_apart(own)
+
+
+def it_removes_the_host_on_which_it_works(own):
+    host = wait_for("the working replica", own.working_host, 120, every=1)
+    names = [row["name"] for row in own.seal(*OWN)["spec"]["hosts"]]
+    own.patch(*OWN, {"op": "remove", "path": f"/spec/hosts/{names.index(host)}"})
+    removed = own.hosts.pop(host)
+    own.wait(*OWN)
+    assert own.cluster.ready_nodes() == {*own.hosts, "m4"}
+    assert removed.exec("test -e /etc/kubernetes/admin.conf", check=False).returncode == 1
+    assert_replicas_apart(own)
+
+
 def test_a_cluster_manages_itself_and_another(own, limit):
     own, mirror = own
     one_command_creates_it(own, mirror)
@@ -153,3 +182,7 @@ def test_a_cluster_manages_itself_and_another(own, limit):
     it_outlasts_a_power_cut_of_its_host_in_an_update(own)
     its_messages_lead_through_its_restore(own)
     it_manages_both_again(own)
+    it_starts_without_the_pod_network_and_repairs_it(own)
+    it_outlasts_new_authorities(own)
+    if len(own.hosts) > 1:
+        it_removes_the_host_on_which_it_works(own)
