@@ -511,7 +511,7 @@ spec:
                     maintenance:
                       type: boolean
                       description: Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster
-                        changes nothing on the host, and you can reboot it or switch it off. Remove the field to take it back.
+                        changes nothing on the host, and you can reboot it or switch it off. Remove the field to end the maintenance.
                         It counts towards spec.rollout.maxUnavailable. More than half of the control-plane hosts must stay.
                   required:
                   - address
@@ -909,7 +909,7 @@ spec:
                     - message: must be an IPv4 address, such as 10.0.0.11
                       rule: isIP(self) && ip(self).family() == 4
                     description: 'IPv4 address in the hosts'' own network at which clients outside the cluster reach the control
-                      plane. One control-plane host has it, and another one takes it over within seconds. It must be unused,
+                      plane. One control-plane host has it, and it fails over to another one within seconds. It must be unused,
                       and in a network of every control-plane host. It does not work in networks that ignore ARP announcements,
                       like those of most public clouds. Default: kubeconfigs name one control-plane host.'
                   vip:

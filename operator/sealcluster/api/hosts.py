@@ -102,7 +102,7 @@ class Host(ApiModel):
 
     maintenance: Flag | None = None
     """Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster changes nothing on the host, and you can
-    reboot it or switch it off. Remove the field to take it back. It counts towards spec.rollout.maxUnavailable. More than half of the
+    reboot it or switch it off. Remove the field to end the maintenance. It counts towards spec.rollout.maxUnavailable. More than half of the
     control-plane hosts must stay."""
 
     @property

@@ -95,7 +95,7 @@ class Endpoint(ApiModel):
 
     address: IPv4 | None = None
     """IPv4 address in the hosts' own network at which clients outside the cluster reach the control plane. One control-plane host has it, and
-    another one takes it over within seconds. It must be unused, and in a network of every control-plane host. It does not work in networks
+    it fails over to another one within seconds. It must be unused, and in a network of every control-plane host. It does not work in networks
     that ignore ARP announcements, like those of most public clouds. Default: kubeconfigs name one control-plane host."""
 
     vip: Annotated[IPv4, Immutable(_ENDPOINT)] = "10.103.97.2"

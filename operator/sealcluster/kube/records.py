@@ -94,5 +94,5 @@ def _unreadable(source: str, cause: str) -> TerminalError:
     return TerminalError(
         f"reading {source}: {cause}",
         reason=Reason.STATE_UNREADABLE,
-        remedy="restore the Secret from a backup; the record cannot be rebuilt from the hosts",
+        remedy="restore the Secret from a backup, or recover the records with `sealcluster recover`",
     )
