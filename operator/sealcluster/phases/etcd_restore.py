@@ -1,4 +1,4 @@
-"""Restore etcd from a snapshot on a control-plane host, if a person asks for it (the annotation `sealcluster.io/restore`).
+"""Restore etcd from a snapshot on a control-plane host, when the annotation `sealcluster.io/restore` requests it.
 
 A restore is a transaction:
 
@@ -40,6 +40,7 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import with_refusal, with_served
 from sealcluster.core.state import Pending, Refusal, RestoreRecord, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.after_restore import (
     REFRESH_JOB,
@@ -64,20 +65,20 @@ from sealcluster.rules.etcd.restore import (
     control_plane_on_record,
     entry_of,
     has_done,
+    is_withdrawn,
     members,
     must_resume,
     parse_request,
     restore_digest,
     snapshot_of,
     source_of,
-    taken_back,
 )
 from sealcluster.rules.etcd.restore_checks import (
     earlier_version,
     lost_in_restore,
     lost_quorum,
-    newer_kubelet,
     obstacle,
+    reason_to_await_kubelets,
     restore_from_outside,
     second_cluster,
     source_given_up,
@@ -85,7 +86,7 @@ from sealcluster.rules.etcd.restore_checks import (
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
 from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import at_rest, cannot_stay
-from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
+from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
 
 BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
 PREPARE = ActionType("prepare", "prepare the restore", Stops.NOTHING)
@@ -117,11 +118,13 @@ _JOBS = {
     REFRESH: REFRESH_JOB,
     RESTART_PODS: HOST_PODS_JOB,
 }
-TAKEN_BACK = "the request was removed"
+"""The journal step of each action that runs a job on a host."""
+_WITHDRAWN = "the request was removed"
+"""The reason of an abort that a person has asked for. Every other abort is recorded as a refusal."""
 
 
 class EtcdRestore(Phase):
-    """One restore. Its steps follow from the state record and the hosts' journals."""
+    """The phase that restores etcd. Its steps follow from the state record and the hosts' journals."""
 
     name = ETCD_RESTORE
     title = "restoring etcd"
@@ -136,27 +139,30 @@ class EtcdRestore(Phase):
     exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURN_JOB, RESTORE_JOB, START_JOB, RESUME_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Another request takes the place of a running restore once it can begin: the first snapshot may be lost."""
+        """Plan the next steps of the latest restore, and begin or refuse a new request.
+
+        A new request replaces a running restore once it can begin, because the first snapshot may be lost.
+        """
         if not view.initialized:
             return PhasePlan()
-        plan = _running(view) if view.state.restore.running else _idle(view)
-        request = _request(view)
-        if not request:
-            why = refused_for_good(view, RESTORE_ANNOTATION)
-            problems = (_refused(view, f"refused: {why}", _after_refusal(view)),) if why else ()
-            return replace(plan, problems=(*plan.problems, *problems))
+        plan = _plan_running(view) if view.state.restore.running else _plan_idle(view)
+        request = _open_request(view)
+        if request is None:
+            return replace(plan, problems=(*plan.problems, *_final_refusal(view)))
         found = obstacle(view, request)
         if found is not None:
-            actions = (*refuse(view, self.name, RESTORE_ANNOTATION, found.why), *plan.actions)
-            return replace(plan, actions=actions, problems=(_refused(view, *found), *plan.problems))
-        begin = Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=_before_begin(view, request))
-        if begin.waiting_for:
-            begin = replace(begin, repairs=not etcd_state(view).healthy)
-            return replace(plan, actions=(*plan.actions, begin))
-        return PhasePlan((begin,), total=1)
+            refusal = refuse(view, self.name, RESTORE_ANNOTATION, found.why)
+            problem = _request_problem(view, found.why, found.remedy)
+            return replace(plan, actions=(*refusal, *plan.actions), problems=(problem, *plan.problems))
+        wait = _reason_not_to_begin(view, request)
+        begin = Action(self.name, BEGIN, why=f"{request} was requested", waiting_for=wait)
+        if wait is None:
+            return PhasePlan((begin,), total=1)
+        begin = replace(begin, repairs=not etcd_state(view).healthy)
+        return replace(plan, actions=(*plan.actions, begin))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One step. Each is safe to repeat after a crash at any point."""
+        """Carry out one step. Each is safe to repeat after a crash at any point."""
         if action.type in _CHANGES:
             await _change_record(context, view, lambda state: _CHANGES[action.type](view, action, state))
         elif action.type is REFUSE:
@@ -176,160 +182,256 @@ class EtcdRestore(Phase):
         elif action.type in (ADD, PROMOTE):
             await _change_members(context, view, action)
         else:
-            if action.type in (RETURN, RESTORE):
-                await _change_record(context, view, lambda state: _replacing(view, state))
-            key = restore_digest(view, view.state.restore.request)
-            job = Job(action.job, key, _operation(view, action), 3600 if action.type in (PREPARE, RESTORE) else 300)
-            await context.executor.run(action.host, job, reason=Reason.RESTORE_FAILED)
+            await _run_job(context, view, action)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """All members of etcd see the change."""
-        return {*((action.host,) if action.host else ()), *(h.name for h in members(view()))}
+        """Return the action's host and all members of etcd, because all of them see the change."""
+        own = [action.host] if action.host else []
+        return {*own, *(host.name for host in members(view()))}
 
 
 # --- plans ------------------------------------------------------------------------------------------------------------
-def _request(view: ClusterView) -> str:
-    """The request that is still to be carried out. The state record may be older than a restore in a host's journal."""
+def _open_request(view: ClusterView) -> str | None:
+    """Return the request that is still to be carried out, if there is one."""
     request = requested(view, RESTORE_ANNOTATION)
+    if not request:
+        return None
     source = source_of(view, request)
-    return "" if source is not None and source.done(RESTORE_JOB, restore_digest(view, request)) else request
+    if source is not None and source.done(RESTORE_JOB, restore_digest(view, request)):
+        return None  # the state record is older than this restore
+    return request
 
 
-def _after_refusal(view: ClusterView) -> str:
+def _final_refusal(view: ClusterView) -> tuple[Problem, ...]:
+    """Return a problem if the annotation has a request that was refused and will not be carried out any more."""
+    why = reason_for_final_refusal(view, RESTORE_ANNOTATION)
+    if not why:
+        return ()
     if view.inside:
-        return f"remove the annotation {RESTORE_ANNOTATION}, or {restore_from_outside(view.name, view.annotations[RESTORE_ANNOTATION])}"
-    return ask_again(view, RESTORE_ANNOTATION)
+        from_outside = restore_from_outside(view.name, view.annotations[RESTORE_ANNOTATION])
+        remedy = f"remove the annotation {RESTORE_ANNOTATION}, or {from_outside}"
+    else:
+        remedy = remedy_after_refusal(view, RESTORE_ANNOTATION)
+    return (_request_problem(view, f"refused: {why}", remedy),)
 
 
-def _refused(view: ClusterView, why: str, remedy: str) -> Problem:
+def _request_problem(view: ClusterView, why: str, remedy: str) -> Problem:
+    """Return the problem that tells why the requested restore does not begin."""
     text = f"restoring etcd from {view.annotations[RESTORE_ANNOTATION]}: {why}"
     return Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True)
 
 
-def _before_begin(view: ClusterView, request: str) -> str:
-    no_images = view.problems or any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
-    if not (view.state.restore.running or view.images or not view.spec.images or no_images):
+def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
+    """Return what the requested restore waits for, or None if it can begin now."""
+    if not view.state.restore.running and _images_are_being_pulled(view):
         return waits.CLUSTER_IMAGES  # they tell whether the control plane returns to an earlier version
-    if moving := next((h.name for h in view.control_plane if cannot_stay(view, h) and not h.maintenance), ""):
-        return waits.for_step(f"{moving} to move to its new address", "move-hosts", moving, "move")
+    for host in view.control_plane:
+        if cannot_stay(view, host) and not host.maintenance:
+            return waits.for_step(f"{host.name} to move to its new address", "move-hosts", host.name, "move")
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
         return waits.for_time("the data of the running restore to be in place")
-    return newer_kubelet(view) if earlier_version(view, request) else ""
+    if earlier_version(view, request):
+        return reason_to_await_kubelets(view)
+    return None
 
 
-def _action(view: ClusterView, kind: ActionType, host: str, why: str, waiting_for: str = "", subject: str = "") -> Action:
-    watch = tuple(h.name for h in members(view))
-    return Action(ETCD_RESTORE, kind, host, why=why, waiting_for=waiting_for, subject=subject, watch=watch, job=_JOBS.get(kind, ""))
+def _images_are_being_pulled(view: ClusterView) -> bool:
+    """Return whether the spec's cluster images are not there yet, and nothing is known to prevent their pull."""
+    if view.images or not view.spec.images or view.problems:
+        return False
+    return not any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
 
 
-def _idle(view: ClusterView) -> PhasePlan:
-    """While no restore runs: what the last one has left to do, and what would need one."""
-    actions = tuple(_left_to_do(view))
-    problems = () if any(a.type is RESUME for a in actions) else (*lost_quorum(view), *second_cluster(view))
+def _action(
+    view: ClusterView,
+    kind: ActionType,
+    host: str = "",
+    *,
+    why: str,
+    waiting_for: Wait | None = None,
+    subject: str = "",
+) -> Action:
+    """Return an action of this phase. All members of etcd are observed while it waits."""
+    watch = tuple(member.name for member in members(view))
+    job = _JOBS.get(kind, "")
+    return Action(ETCD_RESTORE, kind, host, why=why, waiting_for=waiting_for, subject=subject, watch=watch, job=job)
+
+
+def _plan_idle(view: ClusterView) -> PhasePlan:
+    """Plan what the last restore has left to do, and report the problems that call for a new one."""
+    actions = tuple(_follow_up_actions(view))
+    if any(action.type is RESUME for action in actions):
+        return PhasePlan(actions, total=len(actions))
+    problems = (*lost_quorum(view), *second_cluster(view))
     return PhasePlan(actions, problems, total=len(actions))
 
 
-def _left_to_do(view: ClusterView) -> Iterator[Action]:
-    for host in control_plane_on_record(view) if view.state.restore.aborted else ():
-        if must_resume(view, host):
-            yield _action(view, RESUME, host.name, "the restore was aborted")
+def _follow_up_actions(view: ClusterView) -> Iterator[Action]:
+    """Yield the actions that undo an aborted restore, or write again what a finished one has rolled back."""
+    record = view.state.restore
+    if record.aborted:
+        for host in control_plane_on_record(view):
+            if must_resume(view, host):
+                yield _action(view, RESUME, host.name, why="the restore was aborted")
     why = "etcd was restored"
-    if (refresh := next_refresh(view)) is not None:
-        yield _action(view, REFRESH, refresh.host.name, why)
-    for part, kind in ((Pending.NODES, DELETE_NODES), (Pending.SECRETS, ENCRYPT)):
-        if part in view.state.restore.pending and view.cluster.reachable:
-            yield _action(view, kind, "", why)
+    refresh = next_refresh(view)
+    if refresh is not None:
+        yield _action(view, REFRESH, refresh.host.name, why=why)
+    if Pending.NODES in record.pending and view.cluster.reachable:
+        yield _action(view, DELETE_NODES, why=why)
+    if Pending.SECRETS in record.pending and view.cluster.reachable:
+        yield _action(view, ENCRYPT, why=why)
     yield from _address_updates(view)
 
 
 def _address_updates(view: ClusterView) -> Iterator[Action]:
-    """Yield the restarts that bring the present addresses of moved hosts into the restored etcd. A move under way ends first."""
+    """Yield the restarts that bring the present addresses of moved hosts into the restored etcd.
+
+    A move that is under way ends first. When no host is left, one action records that.
+    """
     hosts = hosts_with_former_addresses(view)
     if not hosts and Pending.ADDRESSES in view.state.restore.pending and view.cluster.reachable:
-        yield _action(view, RECORD_ADDRESSES, "", "etcd was restored")
+        yield _action(view, RECORD_ADDRESSES, why="etcd was restored")
     for host in hosts:
         if host.facts is None or host.maintenance or not at_rest(view, host):
             continue
         node = view.node(host)
         has_address = node is not None and node.addresses.issuperset(view.ips(host))
-        waiting_for = "" if has_address else waits.for_health("its Node to have the present address", waits.OWN_HOST)
-        yield _action(view, RESTART_PODS, host.name, "the snapshot may have a former address of it", waiting_for)
+        wait = None if has_address else waits.for_health("its Node to have the present address", waits.OWN_HOST)
+        why = "the snapshot may have a former address of it"
+        yield _action(view, RESTART_PODS, host.name, why=why, waiting_for=wait)
 
 
-def _running(view: ClusterView) -> PhasePlan:
-    if can_abort(view) and (why := _reason_to_abort(view)):
-        return PhasePlan((_action(view, ABORT, "", why),), total=1)
+def _plan_running(view: ClusterView) -> PhasePlan:
+    """Plan the abort of the running restore, or else its next steps."""
+    if can_abort(view):
+        why = _reason_to_abort(view)
+        if why:
+            return PhasePlan((_action(view, ABORT, why=why),), total=1)
     source = source_of(view, view.state.restore.request)
-    if source is not None and has_done(view, source, RESTORE_JOB):
-        return replace(_join(view, source), problems=(*lost_in_restore(view), *source_given_up(view, source)))
-    return replace(_replace(view, source), problems=lost_in_restore(view))
+    if source is None or not has_done(view, source, RESTORE_JOB):
+        plan = _plan_data_replacement(view, source)
+        return replace(plan, problems=lost_in_restore(view))
+    plan = _plan_joins(view, source)
+    return replace(plan, problems=(*lost_in_restore(view), *source_given_up(view, source)))
 
 
-def _reason_to_abort(view: ClusterView) -> str:
-    if taken_back(view):
-        return TAKEN_BACK
+def _reason_to_abort(view: ClusterView) -> str | None:
+    """Return why the running restore must be aborted: its request was removed, or a host has failed to prepare it."""
+    if is_withdrawn(view):
+        return _WITHDRAWN
     for host in members(view):
         entry = entry_of(view, host, PREPARE_JOB)
+        if entry is None or entry.state != "failed":
+            continue
         key = EtcdRestore.key(host.name, PREPARE)
-        if entry is not None and entry.state == "failed" and key not in view.running_keys:
-            failure = view.failures.get(key)
-            return failure.problem.message if failure else f"{PREPARE_JOB} failed on {host.name}: see `sealcluster logs`"
-    return ""
+        if key in view.running_keys:
+            continue
+        if key in view.failures:
+            return view.failures[key].problem.message
+        return f"{PREPARE_JOB} failed on {host.name}: see `sealcluster logs`"
+    return None
 
 
-def _replace(view: ClusterView, source: HostView | None) -> PhasePlan:
-    """The steps up to the new data. Each begins when all hosts have done the one before."""
-    record, hosts = view.state.restore, members(view)
-    staying = [h for h in hosts if not h.leaving]  # a host that leaves only stops
-    silent = next((h.name for h in hosts if h.facts is None or out_of_reach(h)), "")
-    changing = next((h.name for h in hosts if running_job(h, *ETCD_JOBS)), "")
-    waiting_for = ""
-    if silent or source is None or source.facts is None:
-        waiting_for = waits.answer(silent or parse_request(record.request)[0])
-    elif changing:
-        waiting_for = waits.etcd_change(changing)
+def _plan_data_replacement(view: ClusterView, source: HostView | None) -> PhasePlan:
+    """Plan the steps up to the restored data on `source`. Each begins when all hosts have done the one before."""
+    record = view.state.restore
+    source_name, _ = parse_request(record.request)
+    hosts = members(view)
+    staying = [host for host in hosts if not host.leaving]  # a host that leaves only stops
+    steps = [(PREPARE, staying), (STOP, hosts)]
+    if record.version:
+        steps.append((RETURN, staying))
+
+    wait = _reason_not_to_replace_data(view, hosts, source)
     actions = []
-    for kind, where in ((PREPARE, staying), (STOP, hosts), (RETURN, staying if record.version else [])):
-        left = [h.name for h in where if h.facts is not None and not has_done(view, h, _JOBS[kind])]
-        actions += [_action(view, kind, name, f"{record.request} is restored", waiting_for) for name in left]
-        if left and not waiting_for:
-            waiting_for = waits.for_step(f"{left[0]} to {kind.title}", ETCD_RESTORE, left[0], kind.name)
-    actions.append(_action(view, RESTORE, parse_request(record.request)[0], "it was requested", waiting_for))
-    stopped = sum(has_done(view, h, STOP_JOB) for h in hosts)
+    for kind, where in steps:
+        left = [host.name for host in where if host.facts is not None and not has_done(view, host, _JOBS[kind])]
+        actions += [_action(view, kind, name, why=f"{record.request} is restored", waiting_for=wait) for name in left]
+        if left and wait is None:
+            wait = waits.for_step(f"{left[0]} to {kind.title}", ETCD_RESTORE, left[0], kind.name)
+    actions.append(_action(view, RESTORE, source_name, why="it was requested", waiting_for=wait))
+    stopped = sum(has_done(view, host, STOP_JOB) for host in hosts)
     return PhasePlan(tuple(actions), done=stopped, total=2 * len(hosts))
 
 
-def _join(view: ClusterView, source: HostView) -> PhasePlan:
-    """The steps from the new data to the end."""
+def _reason_not_to_replace_data(view: ClusterView, hosts: list[HostView], source: HostView | None) -> Wait | None:
+    """Return the wait for a host that is unreachable or is changing etcd's members, if there is one."""
+    for host in hosts:
+        if host.facts is None or out_of_reach(host):
+            return waits.answer(host.name)
+    if source is None or source.facts is None:
+        source_name, _ = parse_request(view.state.restore.request)
+        return waits.answer(source_name)
+    for host in hosts:
+        if running_job(host, *ETCD_JOBS):
+            return waits.etcd_change(host.name)
+    return None
+
+
+def _plan_joins(view: ClusterView, source: HostView) -> PhasePlan:
+    """Plan the steps from the restored data on `source` to the end: record the new etcd, then join the other hosts."""
     assert source.facts is not None
-    hosts, etcd = members(view), source.facts.etcd
+    hosts = members(view)
     total = 2 * len(hosts)
+    etcd = source.facts.etcd
     if etcd is None or etcd.cluster_id != view.state.init.etcd_cluster_id:
-        waiting_for = waits.for_health(f"etcd on {source.name}", source.name) if etcd is None else ""
-        return PhasePlan((_action(view, RECORD, "", "it has a new cluster ID", waiting_for),), done=len(hosts), total=total)
-    back = [h for h in hosts if h.leaving and h is not source and not out_of_reach(h) and _runs_old_etcd(view, h)]
-    actions = [_action(view, STOP, h.name, "it was lost, and is back with the old data") for h in back]
-    steps = [(h, step) for h in hosts if h is not source and not h.leaving and (step := _join_step(view, h))]
-    for host, kind in steps:
-        waiting_for = "" if etcd_state(view).voters else waits.for_health(f"etcd on {source.name}", source.name)
-        if host is not steps[0][0]:
-            waiting_for = waits.for_step(f"{steps[0][0].name} to join", ETCD_RESTORE, steps[0][0].name)
-        elif host.facts is None:
-            waiting_for = waits.answer(host.name)
-        where, subject = (host.name, "") if kind is START else (source.name, host.name)
-        actions.append(_action(view, kind, where, "it is no member of the restored etcd", waiting_for, subject))
-    if not actions:
-        actions.append(_action(view, END, "", "all members have joined", "" if view.cluster.reachable else REACHABLE_API_SERVER))
-    return PhasePlan(tuple(actions), done=total - len(steps), total=total)
+        wait = _wait_for_etcd(source) if etcd is None else None
+        record = _action(view, RECORD, why="it has a new cluster ID", waiting_for=wait)
+        return PhasePlan((record,), done=len(hosts), total=total)
+
+    others = [host for host in hosts if host is not source]
+    back = [host for host in others if host.leaving and _runs_old_etcd(view, host)]
+    stops = [_action(view, STOP, host.name, why="it was lost, and is back with the old data") for host in back]
+    joins = list(_join_actions(view, source, [host for host in others if not host.leaving]))
+    if stops or joins:
+        return PhasePlan((*stops, *joins), done=total - len(joins), total=total)
+    wait = None if view.cluster.reachable else REACHABLE_API_SERVER
+    end = _action(view, END, why="all members have joined", waiting_for=wait)
+    return PhasePlan((end,), done=total, total=total)
+
+
+def _join_actions(view: ClusterView, source: HostView, hosts: list[HostView]) -> Iterator[Action]:
+    """Yield the next action of each host that has yet to join the restored etcd. They join one at a time."""
+    why = "it is no member of the restored etcd"
+    first = None
+    for host in hosts:
+        kind = _next_join_step(view, host)
+        if kind is None:
+            continue
+        if first is None:
+            first = host
+            wait = _reason_not_to_join(view, source, host)
+        else:
+            wait = waits.for_step(f"{first.name} to join", ETCD_RESTORE, first.name)
+        if kind is START:
+            yield _action(view, kind, host.name, why=why, waiting_for=wait)
+        else:
+            yield _action(view, kind, source.name, why=why, waiting_for=wait, subject=host.name)
+
+
+def _reason_not_to_join(view: ClusterView, source: HostView, host: HostView) -> Wait | None:
+    """Return what the host whose turn it is to join waits for, or None if it can go on."""
+    if host.facts is None:
+        return waits.answer(host.name)
+    if not etcd_state(view).voters:
+        return _wait_for_etcd(source)
+    return None
+
+
+def _wait_for_etcd(source: HostView) -> Wait:
+    return waits.for_health(f"etcd on {source.name}", source.name)
 
 
 def _runs_old_etcd(view: ClusterView, host: HostView) -> bool:
-    running = host.facts is not None and ETCD_MANIFEST in host.facts.manifests
-    return running and not has_done(view, host, START_JOB)
+    """Return whether the host is reachable and runs an etcd that this restore has not started."""
+    if host.facts is None or out_of_reach(host):
+        return False
+    return ETCD_MANIFEST in host.facts.manifests and not has_done(view, host, START_JOB)
 
 
-def _join_step(view: ClusterView, host: HostView) -> ActionType | None:
-    """What this host needs next to be a member of the restored etcd; None: nothing."""
+def _next_join_step(view: ClusterView, host: HostView) -> ActionType | None:
+    """Return the host's next step towards a voting member of the restored etcd, or None if it is one."""
     member = etcd_state(view).member(host.name, host.peer_ip)
     if member is None:
         return ADD
@@ -339,19 +441,29 @@ def _join_step(view: ClusterView, host: HostView) -> ActionType | None:
 
 
 # --- jobs -------------------------------------------------------------------------------------------------------------
+async def _run_job(context: Context, view: ClusterView, action: Action) -> None:
+    """Run the action's job on its host. If it replaces data or static pods, the state record says so first."""
+    if action.type in (RETURN, RESTORE):
+        await _change_record(context, view, lambda state: _record_replacement(view, state))
+    identity = restore_digest(view, view.state.restore.request)
+    timeout = 3600 if action.type in (PREPARE, RESTORE) else 300
+    job = Job(action.job, identity, _operation(view, action), timeout)
+    await context.executor.run(action.host, job, reason=Reason.RESTORE_FAILED)
+
+
 def _operation(view: ClusterView, action: Action) -> Op:
+    """Return the operation that the action runs on its host."""
     record = view.state.restore
-    name, revision = parse_request(record.request)
+    source_name, revision = parse_request(record.request)
     if action.type is PREPARE:
         snapshot = snapshot_of(view, record.request)
-        known = max((s.revision for h in members(view) if h.facts is not None for s in h.facts.snapshots), default=0)
-        own = revision if action.host == name else None
-        return PrepareRestore(own, above=known, size=snapshot.size if snapshot else 0, version=record.version)
+        size = snapshot.size if snapshot else 0
+        own_revision = revision if action.host == source_name else None
+        return PrepareRestore(own_revision, above=_highest_revision(view), size=size, version=record.version)
     if action.type is START:
-        source = view.hosts[name].facts
-        # A member that never started has no name yet.
-        urls = tuple((member.name or action.host, url) for member in etcd_state(view).members for url in member.peer_urls)
-        return StartEtcdMember(urls, source.pod_images.get(ETCD_MANIFEST, "") if source is not None else "")
+        source = view.hosts[source_name].facts
+        image = source.pod_images.get(ETCD_MANIFEST, "") if source is not None else ""
+        return StartEtcdMember(_peer_urls(view, action.host), image)
     simple: dict[ActionType, Op] = {
         STOP: StopControlPlane(),
         RETURN: StopControlPlane(record.version),
@@ -361,10 +473,30 @@ def _operation(view: ClusterView, action: Action) -> Op:
     return simple[action.type]
 
 
+def _highest_revision(view: ClusterView) -> int:
+    """Return the highest revision among the snapshots of all reachable members."""
+    revisions: list[int] = []
+    for host in members(view):
+        if host.facts is not None:
+            revisions += [snapshot.revision for snapshot in host.facts.snapshots]
+    return max(revisions, default=0)
+
+
+def _peer_urls(view: ClusterView, joining: str) -> tuple[tuple[str, str], ...]:
+    """Return each peer URL in etcd's list of members, as a pair of the member's name and the URL."""
+    urls: list[tuple[str, str]] = []
+    for member in etcd_state(view).members:
+        name = member.name or joining  # a member that never started has no name yet
+        urls += [(name, url) for url in member.peer_urls]
+    return tuple(urls)
+
+
 async def _change_members(context: Context, view: ClusterView, action: Action) -> None:
+    """Add the action's subject to etcd as a learner, or promote it if it is one already."""
     host = view.hosts[action.subject]
     member = etcd_state(view).member(host.name, host.peer_ip)
-    op = EtcdMember("promote", member.id) if member is not None else EtcdMember("add", f"https://{host.peer_ip}:2380")
+    peer_url = f"https://{host.peer_ip}:2380"
+    op = EtcdMember("add", peer_url) if member is None else EtcdMember("promote", member.id)
     key = digest(op.action, op.member_id, restore_digest(view, view.state.restore.request))
     async with etcd_lock(context, action.host):
         await context.executor.run(action.host, Job(ETCD_JOB, key, op, 180), reason=Reason.RESTORE_FAILED)
@@ -372,7 +504,7 @@ async def _change_members(context: Context, view: ClusterView, action: Action) -
 
 # --- changes of the state record --------------------------------------------------------------------------------------
 async def _change_record(context: Context, view: ClusterView, change: Callable[[StateRecord], StateRecord]) -> None:
-    """Change the record, unless the restore was aborted or replaced since the plan."""
+    """Change the state record. Raises StateConflict if the restore was aborted or replaced since the plan."""
     planned = view.state.restore
 
     def checked(state: StateRecord) -> StateRecord:
@@ -383,48 +515,61 @@ async def _change_record(context: Context, view: ClusterView, change: Callable[[
     await context.executor.update_state(checked)
 
 
-def _begun(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+def _record_begin(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+    """Return the state record in which the requested restore runs."""
     request = view.annotations[RESTORE_ANNOTATION]
-    source, snapshot = source_of(view, request), snapshot_of(view, request)
+    source = source_of(view, request)
+    snapshot = snapshot_of(view, request)
     assert source is not None and source.facts is not None and snapshot is not None
     record = RestoreRecord(
         request,
         running=True,
-        version=earlier_version(view, request),
+        version=earlier_version(view, request) or "",
         snapshot_time=snapshot.time - source.facts.skew,
         reversible=not state.restore.running or can_abort(view),
-        pending=state.restore.pending,  # this one may be aborted
+        pending=state.restore.pending,  # what the last restore has left to do stays due if this one is aborted
     )
     return replace(with_served(state, RESTORE_ANNOTATION, request), restore=record)
 
 
-def _replacing(view: ClusterView, state: StateRecord) -> StateRecord:
-    """Hosts that were removed keep the old data. If they return to the spec, they have to be cleaned first."""
-    source = parse_request(state.restore.request)[0]
+def _record_replacement(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the state record in which the restore has begun to replace data or static pods.
+
+    Hosts that have left the spec keep the old data. They are marked as leaving, so that they are cleaned first if they
+    return to the spec.
+    """
+    source_name, _ = parse_request(state.restore.request)
     for host in control_plane_on_record(view):
-        if host.leaving and host.name != source and host.name in state.inventory:
+        keeps_old_data = host.leaving and host.name != source_name
+        if keeps_old_data and host.name in state.inventory:
             state = state.with_host(replace(state.inventory[host.name], leaving=True))
     return replace(state, restore=replace(state.restore, replacing=True))
 
 
-def _recorded(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
-    facts = view.hosts[parse_request(state.restore.request)[0]].facts
+def _record_cluster_id(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+    """Return the state record with the cluster ID of the restored etcd."""
+    source_name, _ = parse_request(state.restore.request)
+    facts = view.hosts[source_name].facts
     assert facts is not None and facts.etcd is not None
     return replace(state, init=replace(state.init, etcd_cluster_id=facts.etcd.cluster_id))
 
 
-def _ended(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
-    """Applications whose commands ran after the snapshot have to run again."""
+def _record_end(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:
+    """Return the state record in which the restore has ended.
+
+    It forgets the commands of applications that ran after the snapshot, so that they run again.
+    """
     record = replace(state.restore, running=False, pending=pending_after_restore(view))
     guests = {name: guest for name, guest in state.guests.items() if not 0 < record.snapshot_time < guest.time}
     return replace(state, restore=record, version=record.version or state.version, guests=guests)
 
 
-def _aborted(_view: ClusterView, action: Action, state: StateRecord) -> StateRecord:
-    if action.why != TAKEN_BACK:
+def _record_abort(_view: ClusterView, action: Action, state: StateRecord) -> StateRecord:
+    """Return the state record in which the restore is aborted. Unless a person withdrew it, its request is refused."""
+    if action.why != _WITHDRAWN:
         state = with_refusal(state, RESTORE_ANNOTATION, Refusal(state.restore.request, action.why))
     return replace(state, restore=replace(state.restore, running=False, version="", aborted=True))
 
 
-_CHANGES = {BEGIN: _begun, RECORD: _recorded, END: _ended, ABORT: _aborted}
-"""Actions that change nothing but the state record."""
+_CHANGES = {BEGIN: _record_begin, RECORD: _record_cluster_id, END: _record_end, ABORT: _record_abort}
+"""The actions that change nothing but the state record, each with its change."""

@@ -1,11 +1,13 @@
-"""Snapshots of etcd. Every control-plane host takes its own, so that a dead machine costs none of the others.
+"""Take snapshots of etcd. Every control-plane host takes its own, so that a dead machine costs none of the others.
 
-Ready waits for a host's first one. All others are housekeeping: they never change Ready, and begin at their time, not when an operator starts.
-Hosts take turns, because a snapshot keeps etcd's disk busy. Between commands, a timer on each host takes them (`rules.etcd.safeguards`).
+Ready waits for a host's first one. All others are housekeeping: they never change Ready, and begin at their time, not
+when an operator starts. Hosts take turns, because a snapshot keeps etcd's disk busy. Between commands, a timer on each
+host takes them (`rules.etcd.safeguards`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
@@ -13,14 +15,21 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, TakeSnapshot
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, action_key
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_digests, with_served
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.restore import parse_request, snapshot_of
-from sealcluster.rules.etcd.safeguards import REMOVAL, SAFEGUARDS_JOB, lacking, must_remove, safeguards_job
+from sealcluster.rules.etcd.safeguards import (
+    REMOVAL,
+    SAFEGUARDS_JOB,
+    hosts_needing_safeguards,
+    must_remove_safeguards,
+    safeguards_job,
+)
 from sealcluster.rules.etcd.snapshots import (
     BEFORE_UPDATE_JOB,
     KEYS_JOB,
@@ -29,15 +38,16 @@ from sealcluster.rules.etcd.snapshots import (
     SNAPSHOT_JOBS,
     TAKE,
     TAKE_FIRST,
-    after_new_keys,
     before_update,
-    healthy,
+    has_failed_snapshot,
+    has_healthy_member,
+    keys_awaiting_snapshot,
     newest_version,
     open_request,
     ready_waits_for,
+    reason_for_snapshot,
     spared,
     timer_failed,
-    why_due,
 )
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 from sealcluster.rules.requests import requested
@@ -50,7 +60,10 @@ QUEUE = "snapshots"
 
 
 class EtcdSnapshots(Phase):
-    """By schedule, on request (the annotation `sealcluster.io/snapshot`), and before a control-plane host is updated."""
+    """The phase that takes snapshots by schedule, before a control-plane host is updated, and on request.
+
+    The annotation `sealcluster.io/snapshot` requests them.
+    """
 
     name = ETCD_SNAPSHOTS
     title = "taking snapshots of etcd"
@@ -60,100 +73,157 @@ class EtcdSnapshots(Phase):
     parallel_jobs = SNAPSHOT_JOBS | {SAFEGUARDS_JOB}
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """One host after another. A host that fails or does not answer keeps no other one waiting."""
-        due = {h.name: why for h in view.joined_control_plane if not h.leaving and (why := why_due(view, h))}
-        first = [name for name in due if ready_waits_for(view, view.hosts[name])]
-        actions = [
-            Action(self.name, TAKE_FIRST, name, why=due.pop(name), job=_job(view, view.hosts[name]).step, parallel=QUEUE) for name in first
-        ]
-        running = (name for name in due if self.key(name, TAKE) in view.running_keys)
-        turn = next(running, None) or next((name for name in due if self._ready(view, view.hosts[name])), "")
-        for name, why in due.items():
-            waiting_for = self._wait(name, turn)
-            step = _job(view, view.hosts[name]).step
-            actions.append(Action(self.name, TAKE, name, why=why, waiting_for=waiting_for, job=step, parallel=QUEUE, housekeeping=True))
-        unhealthy = [name for name in due if open_request(view, view.hosts[name]) and not healthy(view.hosts[name])]
-        problems = [self._unhealthy(name) for name in unhealthy]
+        """Plan the snapshots that are due, and the changes of safeguards that an operator makes.
+
+        Hosts take their snapshots one after another. A host that fails or does not answer keeps no other one waiting.
+        """
+        actions = []
+        housekeeping = {}
+        for name, why in _due_snapshots(view).items():
+            if ready_waits_for(view, view.hosts[name]):
+                actions.append(self._first_snapshot(view, name, why=why))
+            else:
+                housekeeping[name] = why
+        actions.extend(self._snapshots_in_turn(view, housekeeping))
+
+        requested_of = (view.hosts[name] for name in housekeeping if open_request(view, view.hosts[name]))
+        problems = [self._unhealthy_member_problem(host.name) for host in requested_of if not has_healthy_member(host)]
+
         for host in view.joined_control_plane:
-            if must_remove(view, host):
-                actions.append(self._safeguards(REMOVE_SAFEGUARDS, host, why="an operator manages the cluster"))
+            if must_remove_safeguards(view, host):
+                actions.append(self._safeguards_action(REMOVE_SAFEGUARDS, host, why="an operator manages the cluster"))
             elif timer_failed(host) and not view.by_operator:
-                problems.append(self._timer_failed(view, host))
+                problems.append(self._timer_problem(view, host))
         if view.inside:
-            actions += [self._safeguards(COPY_RECORDS, host, why="they have changed") for host in lacking(view)]
+            hosts = hosts_needing_safeguards(view)
+            actions += [self._safeguards_action(COPY_RECORDS, host, why="they have changed") for host in hosts]
         return PhasePlan(tuple(actions), tuple(problems))
 
     def closing(self, view: ClusterView) -> tuple[Action, ...]:
-        """The hosts must go on by themselves."""
-        return tuple(self._safeguards(SET_SAFEGUARDS, host, why="nothing runs between commands") for host in lacking(view))
+        """Plan the safeguards that a command leaves behind, because the hosts must go on by themselves after it."""
+        why = "nothing runs between commands"
+        return tuple(self._safeguards_action(SET_SAFEGUARDS, host, why=why) for host in hosts_needing_safeguards(view))
 
-    def _wait(self, name: str, turn: str) -> str:
-        """Return what the snapshot of this host waits for. `turn` is the host whose snapshot is next; empty if none can take one."""
-        if name == turn:
-            return ""
-        if turn:
+    def _first_snapshot(self, view: ClusterView, name: str, *, why: str) -> Action:
+        """Return the action that takes a snapshot for which Ready waits. It does not wait for its turn."""
+        step = _job(view, view.hosts[name]).step
+        return Action(self.name, TAKE_FIRST, name, why=why, job=step, parallel=QUEUE)
+
+    def _snapshots_in_turn(self, view: ClusterView, due: Mapping[str, str]) -> Iterator[Action]:
+        """Yield an action for each host in `due`, which has the reasons by host. All but one of them wait."""
+        turn = self._whose_turn(view, due)
+        for name, why in due.items():
+            wait = self._reason_to_await_turn(name, turn)
+            step = _job(view, view.hosts[name]).step
+            yield Action(self.name, TAKE, name, why=why, waiting_for=wait, job=step, parallel=QUEUE, housekeeping=True)
+
+    def _whose_turn(self, view: ClusterView, due: Collection[str]) -> str | None:
+        """Return the name of the host that takes a snapshot now, else of the first that can, or None if none can."""
+        for name in due:
+            if self.key(name, TAKE) in view.running_keys:
+                return name
+        return next((name for name in due if self._can_take_snapshot(view, view.hosts[name])), None)
+
+    def _reason_to_await_turn(self, name: str, turn: str | None) -> Wait | None:
+        """Return what the snapshot of this host waits for, or None if it is this host's turn."""
+        if turn is None:
+            return waits.for_health("etcd to be healthy, or its next attempt", name)
+        if name != turn:
             return waits.for_step(f"the snapshot on {turn}", self.name, turn, TAKE.name)
-        return waits.for_health("etcd to be healthy, or its next attempt", name)
+        return None
 
-    def _safeguards(self, kind: ActionType, host: HostView, *, why: str) -> Action:
+    def _safeguards_action(self, kind: ActionType, host: HostView, *, why: str) -> Action:
         return Action(self.name, kind, host.name, why=why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)
 
-    def _timer_failed(self, view: ClusterView, host: HostView) -> Problem:
+    def _timer_problem(self, view: ClusterView, host: HostView) -> Problem:
+        """Return the problem of a host whose timer has failed to take a snapshot."""
         text = f"taking a snapshot of etcd on {host.name}: the last attempt of its timer has failed"
         remedy = f"try it now, which also shows why: sealcluster snapshots {view.name} --take"
         return Problem(Reason.SNAPSHOT_FAILED, text, host.name, self.name, remedy, terminal=False, housekeeping=True)
 
-    def _ready(self, view: ClusterView, host: HostView) -> bool:
+    def _can_take_snapshot(self, view: ClusterView, host: HostView) -> bool:
+        """Return whether the host's member is healthy, and its snapshot does not wait for a retry."""
+        if not has_healthy_member(host):
+            return False
         failure = view.failures.get(self.key(host.name, TAKE))
-        return healthy(host) and (failure is None or failure.retry_at <= view.monotonic)
+        return failure is None or failure.retry_at <= view.monotonic
 
-    def _unhealthy(self, name: str) -> Problem:
+    def _unhealthy_member_problem(self, name: str) -> Problem:
+        """Return the problem of a host that cannot take the requested snapshot."""
         text = f"taking a snapshot of etcd on {name}: its member is not healthy"
-        return Problem(
-            Reason.SNAPSHOT_FAILED, text, name, self.name, "SealCluster takes it once the member is healthy", False, housekeeping=True
-        )
+        remedy = "SealCluster takes it once the member is healthy"
+        return Problem(Reason.SNAPSHOT_FAILED, text, name, self.name, remedy, terminal=False, housekeeping=True)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Take the snapshot and prove it, or change the host's safeguards."""
+        """Take the snapshot and verify it, or change the host's safeguards."""
         if action.job == SAFEGUARDS_JOB:
             job = REMOVAL if action.type is REMOVE_SAFEGUARDS else safeguards_job(view, view.hosts[action.host])
             await context.executor.run(action.host, job, reason=Reason.SNAPSHOT_FAILED)
             return
-        if open_request(view, view.hosts[action.host]):
+        host = view.hosts[action.host]
+        if open_request(view, host):
             await context.executor.update_state(lambda state: _with_request(view, state))
-        await context.executor.run(action.host, _job(view, view.hosts[action.host]), reason=Reason.SNAPSHOT_FAILED)
+        await context.executor.run(action.host, _job(view, host), reason=Reason.SNAPSHOT_FAILED)
+
+
+def _due_snapshots(view: ClusterView) -> dict[str, str]:
+    """Return why a snapshot is due, by the name of each host that needs one and stays in the cluster."""
+    due = {}
+    for host in view.joined_control_plane:
+        if host.leaving:
+            continue
+        why = reason_for_snapshot(view, host)
+        if why is not None:
+            due[host.name] = why
+    return due
 
 
 def _with_request(view: ClusterView, state: StateRecord) -> StateRecord:
-    """The record in which the request is the latest one. Of the one before, an earlier release kept only the journals."""
+    """Return the state record in which the annotation's request is the latest one.
+
+    The requests in the hosts' journals are recorded as served too, because an earlier release kept them only there.
+    """
     request = view.annotations[SNAPSHOT_ANNOTATION]
-    entries = (h.facts.journal.get(REQUESTED_JOB) for h in view.joined_control_plane if h.facts is not None)
-    state = with_digests(state, SNAPSHOT_ANNOTATION, *(entry.digest for entry in entries if entry is not None))
+    journals = (host.facts.journal for host in view.joined_control_plane if host.facts is not None)
+    served = [journal[REQUESTED_JOB].digest for journal in journals if REQUESTED_JOB in journal]
+    state = with_digests(state, SNAPSHOT_ANNOTATION, *served)
     return replace(with_served(state, SNAPSHOT_ANNOTATION, request), snapshot_request=request)
 
 
 def request_served(view: ClusterView) -> bool:
-    """True once every control-plane host that can has taken the requested snapshot, or has failed."""
-    hosts = (h for h in view.joined_control_plane if healthy(h) and not h.leaving)
-    return all(not open_request(view, h) or action_key(ETCD_SNAPSHOTS, h.name, TAKE) in view.failures for h in hosts)
+    """Return whether every control-plane host that can take the requested snapshot has done so, or has failed."""
+    hosts = (host for host in view.joined_control_plane if has_healthy_member(host) and not host.leaving)
+    return all(open_request(view, host) is None or has_failed_snapshot(view, host) for host in hosts)
 
 
-def _wanted(view: ClusterView, host: HostView) -> tuple[int, ...]:
-    """The snapshot that a restore is about to use, if this host has it."""
+def _needed_for_restore(view: ClusterView, host: HostView) -> tuple[int, ...]:
+    """Return the numbers of the host's snapshots that the running restore and a requested one use."""
     running = view.state.restore.request if view.state.restore.running else ""
-    requests = [r for r in (running, requested(view, RESTORE_ANNOTATION)) if parse_request(r)[0] == host.name]
-    return tuple(snapshot.number for request in requests if (snapshot := snapshot_of(view, request)) is not None)
+    numbers = []
+    for request in (running, requested(view, RESTORE_ANNOTATION)):
+        source_name, _ = parse_request(request)
+        if source_name != host.name:
+            continue
+        snapshot = snapshot_of(view, request)
+        if snapshot is not None:
+            numbers.append(snapshot.number)
+    return tuple(numbers)
 
 
 def _job(view: ClusterView, host: HostView) -> Job:
+    """Return the job that takes the host's next snapshot. Its journal step and digest record what it was taken for."""
     assert host.facts is not None
-    request, update = open_request(view, host), before_update(view, host)
-    newest = host.facts.snapshots[0].number if host.facts.snapshots else 0
-    # Newer records may keep more of them.
-    keep = max(view.spec.etcd.snapshots.keep, len(host.facts.snapshots) if view.hold is not None else 0)
-    op = TakeSnapshot(newest_version(view), keep, (*spared(view, host), *_wanted(view, host)))
-    if request:
+    snapshots = host.facts.snapshots
+    keep = view.spec.etcd.snapshots.keep
+    if view.hold is not None:
+        keep = max(keep, len(snapshots))  # newer records may keep more of them
+    protected = (*spared(view, host), *_needed_for_restore(view, host))
+    op = TakeSnapshot(newest_version(view), keep, protected)
+    if request := open_request(view, host):
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
-    if keys := after_new_keys(view, host):
+    if keys := keys_awaiting_snapshot(view, host):
         return Job(KEYS_JOB, keys, op, TIMEOUT)
-    return Job(BEFORE_UPDATE_JOB, update, op, TIMEOUT) if update else Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)
+    if update := before_update(view, host):
+        return Job(BEFORE_UPDATE_JOB, update, op, TIMEOUT)
+    newest = snapshots[0].number if snapshots else 0
+    return Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)

@@ -1,7 +1,7 @@
-"""Encrypt the cluster's Secrets with a new key, if a person asks for it (the annotation `sealcluster.io/rotate-encryption-key`).
+"""Encrypt the cluster's Secrets with a new key, when the annotation `sealcluster.io/rotate-encryption-key` requests it.
 
-Every API server must be able to read what the others write. So all of them get the new key for reading first, then they encrypt with it, then all
-Secrets are written again. Former keys stay: snapshots of etcd need them.
+Every API server must be able to read what the others write. So all of them get the new key for reading first, then
+they encrypt with it, then all Secrets are written again. Former keys stay: snapshots of etcd need them.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_served
 from sealcluster.core.state import EncryptionRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.pki.encryption import key_names, with_first_key, with_key
@@ -25,7 +26,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import REWRITE_JOB
 from sealcluster.rules.encryption import outdated_encryption
 from sealcluster.rules.join import may_be_joining
-from sealcluster.rules.requests import REFUSE, ask_again, refuse, refused_for_good, requested
+from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
 
 ADD = ActionType("add", "add a new key", Stops.NOTHING)
 USE = ActionType("use", "encrypt with the new key", Stops.NOTHING)
@@ -36,80 +37,120 @@ RELOAD = 90.0
 
 
 class ReplaceEncryptionKey(Phase):
-    """The state record names the new key, and the order of the stored keys tells the next step. People may have changed them by hand before."""
+    """The phase that replaces the key that encrypts Secrets.
+
+    The state record names the new key, and the order of the stored keys tells the next step. People may have changed
+    the keys by hand before.
+    """
 
     name = "replace-encryption-key"
     title = "replacing the key that encrypts Secrets"
     milestone = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The next step."""
+        """Plan the next step of a requested or running replacement, or refuse it."""
         if not view.initialized or view.pki is None:
             return PhasePlan()
-        record = view.state.encryption
-        if not record.key and not requested(view, ROTATE_ENCRYPTION_KEY_ANNOTATION):
-            why = refused_for_good(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)
-            return PhasePlan(problems=(self._problem(why, ask_again(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)),) if why else ())
+        new_key = view.state.encryption.key
+        if not new_key and not requested(view, ROTATE_ENCRYPTION_KEY_ANNOTATION):
+            return PhasePlan(problems=self._final_refusal(view))
         names = key_names(view.pki.encryption) if view.pki.encryption else ()
-        if why := _why_not(view, names):
-            remedy = f"replace it by hand (docs/security.md), or remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
-            actions = () if record.key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why)
-            return PhasePlan(actions, (self._problem(why, remedy),))
-        if record.key not in names:
-            return self._step(0, ADD, "it was requested", view.first_unhealthy)
-        behind = next((h.name for h in view.joined_control_plane if not _loaded(view, h)), "")
-        waiting_for = waits.for_health(f"the API server on {behind} to load the keys", behind) if behind else ""
-        if names[0] != record.key:
-            joining = next((waits.join(h) for h in view.control_plane if may_be_joining(view, h)), "")
-            return self._step(1, USE, "every API server can read with it", waiting_for or joining)
-        return self._step(2, ENCRYPT, "former keys have encrypted them", waiting_for)
+        why_not = _reason_to_refuse(view, names)
+        if why_not is not None:
+            withdrawal = f"remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
+            remedy = f"replace it by hand (docs/security.md), or {withdrawal}"
+            actions = () if new_key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why_not)
+            return PhasePlan(actions, (self._problem(why_not, remedy),))
+        if new_key not in names:
+            return self._step(ADD, done=0, why="it was requested", waiting_for=view.first_unhealthy or None)
+        wait = _reason_to_await_reload(view)
+        if names[0] != new_key:  # the first key encrypts
+            wait = wait or _reason_to_await_join(view)
+            return self._step(USE, done=1, why="every API server can read with it", waiting_for=wait)
+        return self._step(ENCRYPT, done=2, why="former keys have encrypted them", waiting_for=wait)
+
+    def _final_refusal(self, view: ClusterView) -> tuple[Problem, ...]:
+        """Return a problem if the annotation has a request that was refused and will not be carried out any more."""
+        why = reason_for_final_refusal(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)
+        if not why:
+            return ()
+        return (self._problem(why, remedy_after_refusal(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)),)
 
     def _problem(self, why: str, remedy: str) -> Problem:
+        """Return the problem that tells why the key is not replaced."""
         text = f"replacing the key that encrypts Secrets: {why}"
         return Problem(Reason.PKI_INVALID, text, phase=self.name, remedy=remedy, cluster=True)
 
-    def _step(self, done: int, kind: ActionType, why: str, waiting_for: str) -> PhasePlan:
+    def _step(self, kind: ActionType, *, done: int, why: str, waiting_for: str | None) -> PhasePlan:
+        """Plan one of the three steps. `done` counts those before it."""
         return PhasePlan((Action(self.name, kind, why=why, waiting_for=waiting_for),), done=done, total=3)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One step. Each is safe to repeat after a crash at any point."""
-        executor, record = context.executor, view.state.encryption
+        """Carry out one step. Each is safe to repeat after a crash at any point."""
         assert view.pki is not None
+        executor = context.executor
         stored = view.pki.encryption
+        new_key = view.state.encryption.key
         if action.type is REFUSE:
             await record_refusal(context, view, ROTATE_ENCRYPTION_KEY_ANNOTATION, action.why)
         elif action.type is ADD:
-            if not record.key:
-                request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, "")
-                record = EncryptionRecord(request, _next_name(key_names(stored)))
-                await executor.update_state(
-                    lambda state: replace(with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request), encryption=record)
-                )
-            await executor.replace_encryption(stored, with_key(stored, record.key, context.certs.encryption_key()))
+            if not new_key:
+                new_key = _next_key_name(key_names(stored))
+                await _record_begin(context, view, new_key)
+            await executor.replace_encryption(stored, with_key(stored, new_key, context.certs.encryption_key()))
         elif action.type is USE:
-            await executor.replace_encryption(stored, with_first_key(stored, record.key))
+            await executor.replace_encryption(stored, with_first_key(stored, new_key))
         else:
             await executor.workload.encrypt_secrets()
             await executor.update_state(lambda state: replace(state, encryption=replace(state.encryption, key="")))
 
 
-def _why_not(view: ClusterView, names: tuple[str, ...]) -> str:
+async def _record_begin(context: Context, view: ClusterView, new_key: str) -> None:
+    """Record the name of the new key, and that the request is served."""
+    request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, "")
+    record = EncryptionRecord(request, new_key)
+    await context.executor.update_state(
+        lambda state: replace(with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request), encryption=record),
+    )
+
+
+def _reason_to_refuse(view: ClusterView, names: tuple[str, ...]) -> str | None:
+    """Return why SealCluster cannot replace the key, or None if it can. `names` are those of the stored keys."""
     if not view.state.hardened:
         return "SealCluster did not configure this cluster to encrypt Secrets"
     if not names:
         return f"the Secret {view.name}-encryption was changed, and its first provider for Secrets has no keys"
-    old = version_numbers(view.running_version)[:2] < (1, RELOAD_SINCE)
-    return f"API servers before v1.{RELOAD_SINCE} load new keys only when they restart" if old else ""
+    if version_numbers(view.running_version)[:2] < (1, RELOAD_SINCE):
+        return f"API servers before v1.{RELOAD_SINCE} load new keys only when they restart"
+    return None
 
 
-def _loaded(view: ClusterView, host: HostView) -> bool:
-    """True if the host's API server has loaded the cluster's keys."""
+def _reason_to_await_reload(view: ClusterView) -> Wait | None:
+    """Return the wait for the first API server that has not loaded the cluster's keys, if there is one."""
+    for host in view.joined_control_plane:
+        if not _has_loaded_keys(view, host):
+            return waits.for_health(f"the API server on {host.name} to load the keys", host.name)
+    return None
+
+
+def _reason_to_await_join(view: ClusterView) -> Wait | None:
+    """Return the wait for a control-plane host that may be joining. Its API server may start without the new key."""
+    for host in view.control_plane:
+        if may_be_joining(view, host):
+            return waits.join(host)
+    return None
+
+
+def _has_loaded_keys(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has the cluster's keys, and its API server has had the time to load them."""
     if host.facts is None or outdated_encryption(view, host):
         return False
     written = host.facts.journal.get(REWRITE_JOB)
     return written is None or view.clock_of(host) - written.time >= RELOAD
 
 
-def _next_name(names: tuple[str, ...]) -> str:
-    numbers = [int(found.group(1)) for name in names if (found := re.fullmatch(r"key(\d{1,9})", name))]
+def _next_key_name(names: tuple[str, ...]) -> str:
+    """Return ``key<N>`` with the number after the highest one among these names."""
+    matches = (re.fullmatch(r"key(\d{1,9})", name) for name in names)
+    numbers = [int(match.group(1)) for match in matches if match is not None]
     return f"key{max(numbers, default=0) + 1}"

@@ -1,4 +1,4 @@
-"""May this host be stopped now? The one gate for every disruption.
+"""Decide whether an action may stop its host now. Every disruption passes through this one gate.
 
 Each `ActionType` declares what it stops, and the planner passes every plan through `admit`. Phases that choose which
 host goes first ask `reason_not_to_disrupt` beforehand, so that the turn never goes to a host that the gate holds back.
@@ -27,18 +27,29 @@ from sealcluster.rules.names import running_job
 from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (
-    *(ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, INIT_CRI, INIT_SCRIPT, TASK_JOB, REBOOT_JOB),
-    *(RESTART_CONTROLLERS_JOB, API_SERVER_JOB, TRUST_JOB, MOVE_JOB, DEFRAGMENT_JOB),
+    ETCD_PATCH_JOB,
+    UPGRADE_JOB,
+    SETTINGS_JOB,
+    INIT_CRI,
+    INIT_SCRIPT,
+    TASK_JOB,
+    REBOOT_JOB,
+    RESTART_CONTROLLERS_JOB,
+    API_SERVER_JOB,
+    TRUST_JOB,
+    MOVE_JOB,
+    DEFRAGMENT_JOB,
 )
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
-_STOPS_AT_ONCE = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.MEMBER})
+_EXCLUSIVE_STOPS = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.MEMBER})
+"""The disruptions that only one control-plane host may have at a time."""
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
 class _Request:
-    """The arguments of `reason_not_to_disrupt`."""
+    """The question whether a control-plane host may be disrupted, as each check receives it."""
 
     view: ClusterView
     host: HostView
@@ -50,15 +61,18 @@ class _Request:
         return [h for h in self.view.serving_control_plane if h.name != self.host.name]
 
 
-def first_obstacle(checks: Iterable[Callable[[T], str]], subject: T) -> str:
-    """What the first check that objects waits for; empty if none does."""
-    return next((text for check in checks if (text := check(subject))), "")
+def first_obstacle(checks: Iterable[Callable[[T], Wait | None]], subject: T) -> Wait | None:
+    """Run the checks in order, and return the wait of the first one that objects."""
+    for check in checks:
+        if wait := check(subject):
+            return wait
+    return None
 
 
 def admit(view: ClusterView, plans: Mapping[str, PhasePlan], acts: Callable[[str], bool]) -> dict[str, PhasePlan]:
-    """The plans in which every action waits that may not stop its host now. Earlier phases go first.
+    """Return the plans with a wait on every action that may not stop its host now. Earlier phases go first.
 
-    `acts` tells by its name whether the actions of a phase can start at all. Those that cannot take nobody's turn.
+    `acts` tells by the name of a phase whether its actions can start at all. Those that cannot take nobody's turn.
     """
     starting: list[Action] = []
     through_gates: list[Action] = []
@@ -66,25 +80,40 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan], acts: Callable[[str
     for name, plan in plans.items():
         actions = []
         for planned in plan.actions:
-            action = _held_back(view, planned, starting)
-            if action.gated and not action.waiting_for and action.key not in view.running_keys:
-                action = replace(action, waiting_for=reason_to_await_gates(view, action, through_gates))
-                through_gates += [action] if acts(name) and not action.waiting_for else []
-            if _takes_the_turn(view, action) and acts(name) and not action.waiting_for and not backing_off(view, action):
+            action = _with_control_plane_wait(view, planned, starting)
+            if action.gated and _is_about_to_start(view, action):
+                if wait := reason_to_await_gates(view, action, through_gates):
+                    action = replace(action, waiting_for=wait)
+                elif acts(name):
+                    through_gates.append(action)
+            if _takes_the_turn(view, action) and acts(name) and _can_run(view, action):
                 starting.append(action)
             actions.append(action)
         admitted[name] = replace(plan, actions=tuple(actions))
     return admitted
 
 
-def _held_back(view: ClusterView, action: Action, starting: Sequence[Action]) -> Action:
-    if action.waiting_for or action.type.stops not in _CHECKS or action.key in view.running_keys:
+def _is_about_to_start(view: ClusterView, action: Action) -> bool:
+    """Return whether the action waits for nothing and does not run yet."""
+    return not action.waiting_for and action.key not in view.running_keys
+
+
+def _can_run(view: ClusterView, action: Action) -> bool:
+    """Return whether the action waits for nothing, not even for its retry."""
+    return not action.waiting_for and not backing_off(view, action)
+
+
+def _with_control_plane_wait(view: ClusterView, action: Action, starting: Sequence[Action]) -> Action:
+    """Return the action, with a wait if the control plane cannot spare what it stops."""
+    if action.type.stops not in _CHECKS or not _is_about_to_start(view, action):
         return action
-    host = view.hosts.get(_target(action))
-    if host is None or (action.job and running_job(host, action.job)):  # the action only waits for its job to end
+    host = view.hosts.get(_disrupted_host(action))
+    if host is None:
         return action
-    reason = reason_not_to_disrupt(view, host, action.type.stops, urgent=action.urgent, starting=starting)
-    return replace(action, waiting_for=reason) if reason else action
+    if action.job and running_job(host, action.job):
+        return action  # it only attaches to its job, which runs already
+    wait = reason_not_to_disrupt(view, host, action.type.stops, urgent=action.urgent, starting=starting)
+    return action if wait is None else replace(action, waiting_for=wait)
 
 
 def reason_not_to_disrupt(
@@ -95,15 +124,15 @@ def reason_not_to_disrupt(
     begins: bool = False,
     urgent: bool = False,
     starting: Sequence[Action] = (),
-) -> str:
-    """What must happen before an action may stop this part of the host; empty: it may now.
+) -> Wait | None:
+    """Return what an action waits for before it may stop this part of the host, or None if it may do so now.
 
     `begins`: the action begins an update, which can wait until the whole control plane is healthy.
     `urgent`: a certificate would expire otherwise, which is worse than a short outage.
     `starting`: actions that start in this pass.
     """
     if not host.was_control_plane or not view.initialized or stops not in _CHECKS:
-        return ""
+        return None
     checks = _CHECKS[stops]
     if begins:
         checks = (*_BEFORE_AN_UPDATE, *checks)
@@ -115,27 +144,37 @@ def reason_not_to_disrupt(
 
 
 def _is_down(view: ClusterView, host: HostView, stops: Stops) -> bool:
-    """True if what the action stops does not work anyway. The action then costs nothing, and may be the repair."""
+    """Return whether what the action stops is down already. The action then costs nothing, and may be the repair."""
     if stops is Stops.ETCD:
         return host.name not in etcd_state(view).healthy
-    return stops in (Stops.CONTROLLERS, Stops.API_SERVER) and host.name not in view.cluster.ready_control_plane
+    if stops in (Stops.CONTROLLERS, Stops.API_SERVER):
+        return host.name not in view.cluster.ready_control_plane
+    return False
 
 
 # --- the checks -------------------------------------------------------------------------------------------------------
-def _no_other_host_stops(request: _Request) -> str:
-    """One control-plane host at a time. A host that is about to stop still looks healthy."""
+def _no_other_host_stops(request: _Request) -> Wait | None:
+    """Require that no other control-plane host is being stopped.
+
+    Actions and jobs tell this, because a host that is about to stop still looks healthy.
+    """
     view = request.view
     for action in (*view.running.values(), *request.starting):
-        if _takes_the_turn(view, action) and _target(action) != request.host.name:
-            return waits.for_step(f"{_target(action)} to finish its step: {action.title}", action.phase, action.host, action.type.name)
+        disrupted = _disrupted_host(action)
+        if _takes_the_turn(view, action) and disrupted != request.host.name:
+            text = f"{disrupted} to finish its step: {action.title}"
+            return waits.for_step(text, action.phase, action.host, action.type.name)
     for other in view.joined_control_plane:
         if other.name != request.host.name and is_stopping(view, other):
             return waits.for_time(f"the control plane on {other.name} to be back", other.name)
-    return ""
+    return None
 
 
-def _others_serve(request: _Request) -> str:
-    """What broke one host must not reach the next. Hosts that are unreachable, failing or set aside hold up nobody."""
+def _others_serve(request: _Request) -> Wait | None:
+    """Require a healthy API server and etcd member on the other hosts, so that what broke one does not reach the next.
+
+    Hosts that are unreachable, failing or in maintenance are not waited for.
+    """
     healthy = etcd_state(request.view).healthy
     for other in request.others:
         if request.view.failing(other):
@@ -144,73 +183,92 @@ def _others_serve(request: _Request) -> str:
             return waits.api_server(other.name)
         if other.name not in healthy:
             return waits.for_health(f"the etcd member on {other.name}", other.name)
-    return ""
+    return None
 
 
-def _an_api_server_stays(request: _Request) -> str:
-    """The last API server that answers keeps running, unless it is the only one that the cluster has."""
+def _an_api_server_stays(request: _Request) -> Wait | None:
+    """Require that another API server answers, unless the cluster has only this one."""
     others = request.others
     if not others or any(_serves(request.view, other) for other in others):
-        return ""
+        return None
     return waits.api_server(others[0].name)
 
 
-def _quorum_stays(request: _Request) -> str:
-    """The other members have the quorum, unless they are too few even if all of them are healthy."""
-    view, etcd = request.view, etcd_state(request.view)
-    serving = {name for name in etcd.healthy if _serves(view, view.hosts[name])}
-    down = [m.name or m.id for m in etcd.voters if m.name != request.host.name and m.name not in serving]
-    if not down or len(etcd.voters) - 1 - len(down) >= etcd.quorum:
-        return ""
-    if down[0] in view.hosts and view.hosts[down[0]].maintenance:
-        return waits.maintenance(down[0])
-    return waits.etcd_member(down[0])
-
-
-def _third_member_has_joined(request: _Request) -> str:
-    """Two members have no quorum without either of them, so a third one joins first."""
-    joining = third_member(request.view)
-    return waits.join(joining) if joining is not None else ""
-
-
-def _quorum_outlasts_maintenance(request: _Request) -> str:
-    """A person may switch off every host in maintenance, for as long as they like."""
-    view, etcd = request.view, etcd_state(request.view)
-    left = [m for m in etcd.voters if m.name in etcd.healthy and m.name != request.host.name]
-    left = [m for m in left if not view.hosts[m.name].maintenance]
-    if len(left) >= etcd.quorum:
-        return ""
-    return waits.for_health(f"more healthy etcd members: {len(left)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed")
-
-
-def _no_update_has_begun(request: _Request) -> str:
-    updating = request.view.updates.updating_control_plane
-    return waits.update(updating) if updating else ""
-
-
-def _all_members_are_healthy(request: _Request) -> str:
-    etcd = etcd_state(request.view)
-    others = (m for m in etcd.members if m.name != request.host.name)
-    sick = next((m.name or m.id for m in others if m.learner or m.name not in etcd.healthy), "")
-    return waits.etcd_member(sick) if sick else ""
-
-
-def _all_api_servers_answer(request: _Request) -> str:
-    ready = request.view.cluster.ready_control_plane
-    silent = next((h.name for h in request.others if h.name not in ready and not h.leaving), "")
-    return waits.api_server(silent) if silent else ""
-
-
-def _new_members_have_joined(request: _Request) -> str:
-    """Hosts that can join now make etcd redundant first. They wait for outdated hosts, so those do not wait for them."""
+def _quorum_stays(request: _Request) -> Wait | None:
+    """Require that the other members have the quorum, unless they are too few even when all of them are healthy."""
     view = request.view
-    if etcd_state(view).redundant or request.host.leaving or view.updates.outdated_control_plane:
-        return ""
-    joining = _joining(view)
-    return waits.join(joining) if joining is not None else ""
+    etcd = etcd_state(view)
+    serving = {name for name in etcd.healthy if _serves(view, view.hosts[name])}
+    other_voters = [member for member in etcd.voters if member.name != request.host.name]
+    down = [member.name or member.id for member in other_voters if member.name not in serving]
+    remaining = len(etcd.voters) - 1 - len(down)
+    if not down or remaining >= etcd.quorum:
+        return None
+    awaited = down[0]
+    if awaited in view.hosts and view.hosts[awaited].maintenance:
+        return waits.maintenance(awaited)
+    return waits.etcd_member(awaited)
 
 
-_Checks = tuple[Callable[[_Request], str], ...]
+def _third_member_has_joined(request: _Request) -> Wait | None:
+    """Require that a third member joins first, because two members lose their quorum when either of them stops."""
+    joining = third_member(request.view)
+    return None if joining is None else waits.join(joining)
+
+
+def _quorum_outlasts_maintenance(request: _Request) -> Wait | None:
+    """Require that the healthy members outside maintenance have the quorum.
+
+    A person may switch off every host in maintenance, for as long as they like.
+    """
+    view = request.view
+    etcd = etcd_state(view)
+    other_voters = [member.name for member in etcd.voters if member.name != request.host.name]
+    remaining = [name for name in other_voters if name in etcd.healthy and not view.hosts[name].maintenance]
+    if len(remaining) >= etcd.quorum:
+        return None
+    shortage = f"{len(remaining)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed"
+    return waits.for_health(f"more healthy etcd members: {shortage}")
+
+
+def _no_update_has_begun(request: _Request) -> Wait | None:
+    """Require that no control-plane host is in the middle of its update."""
+    updating = request.view.updates.updating_control_plane
+    return waits.update(updating) if updating else None
+
+
+def _all_members_are_healthy(request: _Request) -> Wait | None:
+    """Require that every other member of etcd is a healthy voter."""
+    etcd = etcd_state(request.view)
+    for member in etcd.members:
+        if member.name == request.host.name:
+            continue
+        if member.learner or member.name not in etcd.healthy:
+            return waits.etcd_member(member.name or member.id)
+    return None
+
+
+def _all_api_servers_answer(request: _Request) -> Wait | None:
+    """Require that the API server answers on every other control-plane host that stays."""
+    ready = request.view.cluster.ready_control_plane
+    for other in request.others:
+        if other.name not in ready and not other.leaving:
+            return waits.api_server(other.name)
+    return None
+
+
+def _new_members_have_joined(request: _Request) -> Wait | None:
+    """Require that hosts which can join now make etcd redundant first."""
+    view = request.view
+    if etcd_state(view).redundant or request.host.leaving:
+        return None
+    if view.updates.outdated_control_plane:
+        return None  # new hosts wait for the outdated ones, so those must not wait for them
+    joining = _next_to_join(view)
+    return None if joining is None else waits.join(joining)
+
+
+_Checks = tuple[Callable[[_Request], Wait | None], ...]
 _CHECKS: Mapping[Stops, _Checks] = {
     Stops.CONTROLLERS: (_no_other_host_stops, _others_serve),
     Stops.API_SERVER: (_no_other_host_stops, _others_serve, _an_api_server_stays),
@@ -218,26 +276,32 @@ _CHECKS: Mapping[Stops, _Checks] = {
     Stops.MEMBER: (_no_other_host_stops,),
     Stops.HOST: (_quorum_outlasts_maintenance, _no_update_has_begun, _no_other_host_stops),
 }
-"""For control-plane hosts. `reason_not_to_drain` limits the drains of all hosts, and `core.quorum` the changes of members."""
+"""The checks that a control-plane host must pass, by what the action stops.
+
+`reason_not_to_drain` limits the drains of all hosts, and `core.quorum` the changes of members.
+"""
 _BEFORE_AN_UPDATE: _Checks = (_all_members_are_healthy, _all_api_servers_answer, _new_members_have_joined)
 
 
 # --- what the checks observe ------------------------------------------------------------------------------------------
-def _target(action: Action) -> str:
-    """The host that the action disrupts. A member is removed by a job on another host."""
-    return action.subject or action.host if action.type.stops is Stops.MEMBER else action.host
+def _disrupted_host(action: Action) -> str:
+    """Return the name of the host that the action disrupts."""
+    if action.type.stops is Stops.MEMBER and action.subject:
+        return action.subject  # a member is removed by a job on another host
+    return action.host
 
 
 def _takes_the_turn(view: ClusterView, action: Action) -> bool:
-    """True if no other control-plane host may be stopped beside this action."""
-    if action.type.stops not in _STOPS_AT_ONCE and action.job not in (JOIN_JOB, ETCD_JOB):
+    """Return whether no other control-plane host may be stopped while this action runs."""
+    is_exclusive = action.type.stops in _EXCLUSIVE_STOPS or action.job in (JOIN_JOB, ETCD_JOB)
+    if not is_exclusive:
         return False
-    host = view.hosts.get(_target(action))
+    host = view.hosts.get(_disrupted_host(action))
     return host is not None and host.was_control_plane
 
 
 def is_stopping(view: ClusterView, host: HostView) -> bool:
-    """True while a job of ours stops the host's control plane, or has ended and the stop follows by itself."""
+    """Return whether a job of ours stops the host's control plane, or has ended and left the host to reboot."""
     if running_job(host, *_STOPPING_JOBS):
         return True
     if host.leaving or host.entry is None or not host.entry.drained_for_update:
@@ -246,85 +310,116 @@ def is_stopping(view: ClusterView, host: HostView) -> bool:
 
 
 def _serves(view: ClusterView, host: HostView) -> bool:
-    """True if the host's API server answers, and nobody was told that they may switch the host off."""
-    set_aside = host.maintenance and host.entry is not None and host.entry.drained == MAINTENANCE
-    return host.name in view.cluster.ready_control_plane and not set_aside
+    """Return whether the host's API server answers, and nobody was told that they may switch the host off."""
+    if host.maintenance and _was_drained_for_maintenance(host):
+        return False
+    return host.name in view.cluster.ready_control_plane
 
 
-def _joining(view: ClusterView) -> HostView | None:
-    """A control-plane host that is to join. One whose join keeps failing does not count: an update may repair that."""
-    waiting = (h for h in view.control_plane if not h.maintenance and not view.joined(h))
-    return next((h for h in waiting if h.error is not None or not view.failing(h)), None)
+def _was_drained_for_maintenance(host: HostView) -> bool:
+    return host.entry is not None and host.entry.drained == MAINTENANCE
+
+
+def _next_to_join(view: ClusterView) -> HostView | None:
+    """Return the first control-plane host that has yet to join.
+
+    A host that answers but keeps failing does not count, because an update may be what repairs its join.
+    """
+    for host in view.control_plane:
+        if host.maintenance or view.joined(host):
+            continue
+        if host.error is not None or not view.failing(host):
+            return host
+    return None
 
 
 def third_member(view: ClusterView) -> HostView | None:
-    """The host that must join before either of etcd's two members may stop; None if there is no such host.
+    """Return the host that must join before either of etcd's two members may stop, if there is such a host.
 
     No host joins while the control plane changes its certificate authorities, so that change goes first. Nor can one
     join before the first host is upgraded. A cluster that has lost a member then waits for a person; one that had two
     all along pauses for that upgrade, as for any other.
     """
     voters = {member.name for member in etcd_state(view).voters}
-    if len(voters) != 2 or not voters <= {h.name for h in view.control_plane} or hosts_with_old_authorities(view):
+    has_two_that_stay = len(voters) == 2 and voters <= {host.name for host in view.control_plane}
+    if not has_two_that_stay or hosts_with_old_authorities(view):
         return None
-    joining = _joining(view)
+    joining = _next_to_join(view)
     if joining is None or not view.updates.outdated_control_plane:
         return joining
     can_join = view.cluster.kubeadm_version in ("", view.version)  # empty until it is observed
-    lost_one = bool(view.annotations.get(ACKNOWLEDGE_LOST_ANNOTATION))
-    return joining if (can_join or lost_one) and not view.updates.ahead else None
+    has_lost_member = bool(view.annotations.get(ACKNOWLEDGE_LOST_ANNOTATION))
+    joins_first = can_join or has_lost_member
+    if joins_first and not view.updates.ahead:
+        return joining
+    return None
 
 
 def backing_off(view: ClusterView, action: Action) -> bool:
-    """True while the action failed and waits for its retry. Another host may then go first."""
+    """Return whether the action has failed and waits for its retry. Another host may then go first."""
     failed = view.failures.get(action.key)
     return failed is not None and view.monotonic < failed.retry_at
 
 
 # --- drains: spec.rollout.maxUnavailable ------------------------------------------------------------------------------
 def max_unavailable(view: ClusterView) -> int:
-    """Number of hosts that may be drained at the same time."""
+    """Return the number of hosts that may be drained at the same time."""
     value = view.spec.rollout.max_unavailable
     if isinstance(value, int):
         return value
-    return max(1, len(view.workers) * int(str(value).rstrip("%")) // 100)
+    percent = int(str(value).rstrip("%"))
+    return max(1, len(view.workers) * percent // 100)
 
 
 def set_aside(view: ClusterView) -> tuple[str, ...]:
-    """Hosts of the cluster that are in maintenance. They count as drained, also while their drain waits."""
+    """Return the names of the joined hosts in maintenance. They count as drained, also while their drain waits."""
     return tuple(h.name for h in view.desired if h.maintenance and view.joined(h))
 
 
 def cordoned(view: ClusterView, host: HostView) -> bool:
-    """True if we cordoned the Node."""
+    """Return whether SealCluster has cordoned the host's Node."""
     node = view.node(host)
     return node is not None and node.cordoned
 
 
 def unavailable_hosts(view: ClusterView, *more: str) -> dict[str, None]:
-    """Hosts that we have drained or are draining, for whatever reason, after `more` of them. One that leaves counts until its pods have gone.
+    """Return the names in `more`, then those of the hosts that we have drained or are draining, for whatever reason.
 
-    A dict without values, because its order tells which one people read.
+    A host that leaves counts until its pods have gone. The dict is an ordered set: a wait names its first host.
     """
-    return dict.fromkeys((*more, *(h.name for h in view.hosts.values() if cordoned(view, h) and not _waits_for_others(view, h))))
+    unavailable = dict.fromkeys(more)
+    for host in view.hosts.values():
+        if cordoned(view, host) and not _waits_for_others(view, host):
+            unavailable[host.name] = None
+    return unavailable
 
 
 def _waits_for_others(view: ClusterView, host: HostView) -> bool:
-    """True if a cordoned host needs nothing but the progress of others, so that they must not wait for it: it is lost or only has to be cleaned, its
-    replacement has to join first, or it is back from maintenance and other hosts are updated first."""
+    """Return whether a cordoned host needs nothing but the progress of others, so that they must not wait for it."""
     if not host.leaving:
-        return host.entry is not None and host.entry.drained == MAINTENANCE and not host.maintenance
-    begun = host.entry is not None and host.entry.leaving
-    return host.facts is None or host.name in view.drained or (host.was_control_plane and not begun)
+        # It is back from maintenance, and other hosts are updated first.
+        return _was_drained_for_maintenance(host) and not host.maintenance
+    if host.facts is None or host.name in view.drained:
+        return True  # it is lost, or only has to be cleaned
+    removal_has_begun = host.entry is not None and host.entry.leaving
+    return host.was_control_plane and not removal_has_begun  # its replacement has to join first
 
 
-def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, None]) -> str:
-    """What the drain of a host waits for while these hosts are away or come first; empty: nothing. One that is cordoned already always goes on, else
-    two hosts could wait for each other."""
-    if cordoned(view, host) or len(busy) - (host.name in busy) < max_unavailable(view):
-        return ""
+def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, None]) -> Wait | None:
+    """Return what the host's drain waits for under `spec.rollout.maxUnavailable`, or None if it may go on.
+
+    `busy` names the hosts that are unavailable or come first.
+    """
+    if cordoned(view, host):
+        return None  # a drain that has begun always goes on, or two hosts could wait for each other
+    busy_others = len(busy) - 1 if host.name in busy else len(busy)
+    if busy_others < max_unavailable(view):
+        return None
     other = next(view.hosts[name] for name in busy if name != host.name)
-    wait = waits.removal(other.name) if other.leaving else waits.update(other.name)
     if other.maintenance:
         wait = waits.maintenance(other.name)
+    elif other.leaving:
+        wait = waits.removal(other.name)
+    else:
+        wait = waits.update(other.name)
     return Wait(f"{wait}: spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}", wait.awaited)

@@ -1,4 +1,4 @@
-"""The keys that encrypt Secrets in etcd, on control-plane hosts of clusters with hardened defaults. Pure."""
+"""Decide which keys a control-plane host needs for the encryption of Secrets in etcd."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from sealcluster.rules.names import digest_of
 
 
 def encryption_files(view: ClusterView) -> tuple[File, ...]:
-    """The file that every control-plane host needs before its API server starts. Raises TerminalError if the cluster's keys are lost."""
+    """Return the file with the keys, which a hardened cluster's API servers need before they start.
+
+    Raises TerminalError if the cluster's keys are lost.
+    """
     if not view.state.hardened:
         return ()
     if view.pki is None or not view.pki.encryption:
@@ -24,36 +27,54 @@ def encryption_files(view: ClusterView) -> tuple[File, ...]:
 
 
 def outdated_encryption(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    """The file, if a control-plane host has other keys than the cluster's. Its API server loads it within a minute."""
-    if host.facts is None or not host.is_control_plane or view.pki is None or not view.pki.encryption:
+    """Return the file with the keys if a control-plane host has other keys than the cluster's.
+
+    The API server loads a changed file within a minute.
+    """
+    if host.facts is None or not host.is_control_plane:
         return ()
-    found = host.facts.files.get(ENCRYPTION_PATH)
-    return tuple(file for file in encryption_files(view) if found is not None and found.actual != digest_of(file))
+    if view.pki is None or not view.pki.encryption:
+        return ()
+    observed = host.facts.files.get(ENCRYPTION_PATH)
+    if observed is None:
+        return ()
+    return tuple(file for file in encryption_files(view) if observed.actual != digest_of(file))
 
 
 def foreign_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
-    """Return the path on the hosts of the keys with which an adopted cluster encrypts its Secrets; empty if it has none."""
-    path = str(spec.kubeadm.api_server_flags.get("encryption-provider-config", "")) if state.adopted else ""
-    volumes = (
-        {str(each.get("mountPath")): each for each in extra_volumes(component(spec.kubeadm.cluster, "kube-apiserver"))} if path else {}
-    )
-    return StaticPod({}, volumes, {}).on_host(path)
-
-
-def lacks_foreign_keys(view: ClusterView, host: HostView) -> str:
-    """Return the path of these keys if a new control-plane host does not have those of the leader. SealCluster has no copy of them."""
-    path = foreign_key_file(view.spec, view.state)
-    if not path or view.leader is None:
+    """Return the path on the hosts of the keys with which an adopted cluster encrypts its Secrets; empty if none."""
+    if not state.adopted:
         return ""
-    own, wanted = (h.facts.files.get(path) if h.facts is not None else None for h in (host, view.leader))
-    return path if wanted is not None and (own is None or own.actual != wanted.actual) else ""
+    path_in_pod = str(spec.kubeadm.api_server_flags.get("encryption-provider-config", ""))
+    if not path_in_pod:
+        return ""
+    api_server = component(spec.kubeadm.cluster, "kube-apiserver")
+    volumes = {str(volume.get("mountPath")): volume for volume in extra_volumes(api_server)}
+    return StaticPod({}, volumes, {}).on_host(path_in_pod)
+
+
+def lacks_foreign_keys(view: ClusterView, host: HostView) -> str | None:
+    """Return the path of an adopted cluster's key file if a new control-plane host lacks the leader's keys.
+
+    A person must copy the file, because SealCluster does not store these keys.
+    """
+    path = foreign_key_file(view.spec, view.state)
+    if not path or view.leader is None or view.leader.facts is None:
+        return None
+    wanted = view.leader.facts.files.get(path)
+    if wanted is None:
+        return None
+    own = host.facts.files.get(path) if host.facts is not None else None
+    if own is None or own.actual != wanted.actual:
+        return path
+    return None
 
 
 def missing_keys(view: ClusterView) -> str:
-    """What is wrong if a hardened cluster's keys are lost."""
+    """Return the message for a hardened cluster whose encryption keys are lost."""
     return f"the Secret {view.name}-encryption with the keys that encrypt the cluster's Secrets is missing"
 
 
 def restore_keys(view: ClusterView) -> str:
-    """What to do then."""
+    """Return the remedy for a hardened cluster whose encryption keys are lost."""
     return f"restore it from a backup, or from {ENCRYPTION_PATH} of a control-plane host (key encryption.yaml)"

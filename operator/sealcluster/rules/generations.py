@@ -1,4 +1,4 @@
-"""Compares the records with the generations that hosts have seen, and begins new generations."""
+"""Compare the records with the generations that hosts have seen, and begin new generations."""
 
 from __future__ import annotations
 
@@ -33,14 +33,26 @@ _WORDS = {
     _TEXTS: "other texts from Secrets and ConfigMaps",
     _RESTORE: "a later restore of etcd",
 }
-_SETTINGS = ("images", "env", "configs", "network", "endpoint", "registry", "kubeadm", "certificates", "etcd", "rollout")
+"""The words with which a message names a part of the records that differs."""
+_SETTINGS = (
+    "images",
+    "env",
+    "configs",
+    "network",
+    "endpoint",
+    "registry",
+    "kubeadm",
+    "certificates",
+    "etcd",
+    "rollout",
+)
 """Fields of the spec that shape the cluster. The others tell how this manager works: logins, pause, deletion."""
-_SHOWN = 5
-"""Hosts that a message names."""
+_MAX_NAMES = 5
+"""The number of hosts that a message names at most."""
 
 
 class RestoreStage(StrEnum):
-    """How far the latest restore has come, as a generation tells it."""
+    """The stage of the latest restore, as a generation records it."""
 
     ENDED = "0"
     RUNNING = "1"
@@ -49,171 +61,247 @@ class RestoreStage(StrEnum):
 
 # --- what the records hold -------------------------------------------------------------------------------------------
 def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
-    """Digests of the settings and hosts of a spec, by field."""
+    """Return the digests of the settings and the hosts of a spec, by field."""
     document = spec.dump()
-    hosts = sorted(
-        (
-            {**host, "nodeIP": host.get("nodeIP") or host["address"], "address": None, "port": None, "ssh": None}
-            for host in document["hosts"]
-        ),
-        key=lambda host: str(host["name"]),
-    )
-    return {f"spec.{name}": _short(document.get(name)) for name in _SETTINGS} | {HOSTS: _short(hosts)}
+    parts = {f"spec.{name}": _short_digest(document.get(name)) for name in _SETTINGS}
+    hosts = []
+    for host in sorted(document["hosts"], key=lambda host: str(host["name"])):
+        # How a manager reaches a host does not shape the cluster. The node address does.
+        node_ip = host.get("nodeIP") or host["address"]
+        hosts.append({**host, "nodeIP": node_ip, "address": None, "port": None, "ssh": None})
+    parts[HOSTS] = _short_digest(hosts)
+    return parts
 
 
 def key_parts(pki: PKI) -> dict[str, str]:
-    """Digests of the keys that can change."""
-    authorities = _short([pki.ca[0], pki.etcd[0], pki.proxy[0]])
-    return {AUTHORITIES: authorities, ENCRYPTION: _short(pki.encryption), _SERVICE_ACCOUNTS: _short(pki.sa[0])}
+    """Return the digests of the keys that can change."""
+    return {
+        AUTHORITIES: _short_digest([pki.ca[0], pki.etcd[0], pki.proxy[0]]),
+        ENCRYPTION: _short_digest(pki.encryption),
+        _SERVICE_ACCOUNTS: _short_digest(pki.sa[0]),
+    }
 
 
 def keys_digest(pki: PKI | None) -> str:
-    """One digest of these keys; empty while there are none."""
-    return _short(key_parts(pki)) if pki is not None else ""
+    """Return one digest of all keys that can change. It is empty while the cluster has no keys."""
+    return _short_digest(key_parts(pki)) if pki is not None else ""
 
 
 def other_parts(view: ClusterView) -> dict[str, str]:
-    """Digests of everything but the spec. What cannot be read now is left out."""
-    state, places = view.state, view.spec.referenced_texts()
+    """Return the digests of all parts of the records but the spec. What cannot be read now is left out."""
+    state = view.state
+    references = view.spec.referenced_texts()
     parts = {
         _RESTORE: _restore_part(state),
-        _PROGRESS: _short([state.version, bool(state.ran.spec)]),
+        _PROGRESS: _short_digest([state.version, bool(state.ran.spec)]),
     }
-    if all(place in view.config_texts for place in places):
-        parts[_TEXTS] = _short([view.config_texts[place] for place in places])
-    return parts if view.pki is None else parts | key_parts(view.pki)
+    if all(reference in view.config_texts for reference in references):
+        parts[_TEXTS] = _short_digest([view.config_texts[reference] for reference in references])
+    if view.pki is not None:
+        parts |= key_parts(view.pki)
+    return parts
 
 
 def _restore_part(state: StateRecord) -> str:
-    """The digest of the latest request as `core.requests` keeps it, and one digit for its stage."""
+    """Return the digest of the latest restore request as `core.requests` keeps it, and one digit for its stage."""
     record = state.restore
-    stage = RestoreStage.RUNNING if record.running else RestoreStage.CATCHING_UP if record.pending else RestoreStage.ENDED
+    if record.running:
+        stage = RestoreStage.RUNNING
+    elif record.pending:
+        stage = RestoreStage.CATCHING_UP
+    else:
+        stage = RestoreStage.ENDED
     return f"{digest(record.request)[:16]}{stage.value}"
 
 
-def _short(value: object) -> str:
+def _short_digest(value: object) -> str:
     return digest(json.dumps(value, sort_keys=True))[:12]
 
 
 # --- what the hosts have ---------------------------------------------------------------------------------------------
 def witnesses(view: ClusterView) -> tuple[HostView, ...]:
-    """Control-plane hosts of the running cluster that answer. They have the keys, and are shown every generation."""
-    return tuple(host for host in view.joined_control_plane if host.facts is not None and not view.belongs_to_lost_control_plane(host))
+    """Return the reachable control-plane hosts of the running cluster. They have the keys, and see every generation."""
+    reachable = (host for host in view.joined_control_plane if host.facts is not None)
+    return tuple(host for host in reachable if not view.belongs_to_lost_control_plane(host))
 
 
 def shown(view: ClusterView) -> list[Generation]:
-    """The generations that hosts of this cluster have seen, the newest first."""
-    found, claims = {Generation.parse(view.state.newer_generation)}, set()
+    """Return the generations that hosts of this cluster have seen, the newest first.
+
+    The generation of a worker counts only with a valid proof. Otherwise root on one worker could stop all work.
+    """
+    trusted = {Generation.parse(view.state.newer_generation)}
+    of_workers = set()
     for host in view.hosts.values():
-        generation = host.facts.generation if host.facts is not None else None
-        if generation is None or not _ours(view, host) or view.belongs_to_lost_control_plane(host):
+        if host.facts is None or host.facts.generation is None:
             continue
+        if not _is_claimed_by_us(view, host) or view.belongs_to_lost_control_plane(host):
+            continue
+        generation = host.facts.generation
         if host.was_control_plane:
-            found.add(generation)
+            trusted.add(generation)
         else:
-            claims.add((generation, generation.proof))
+            of_workers.add((generation, generation.proof))  # generations compare equal whatever their proofs
     if view.pki is not None:
-        found |= {generation for generation, proof in claims if generation.proven(view.pki.sa[1]).proof == proof}
-    return sorted(filter(None, found), key=lambda generation: (generation.number, str(generation)), reverse=True)
+        secret = view.pki.sa[1]
+        trusted |= {generation for generation, proof in of_workers if generation.proven(secret).proof == proof}
+    return sorted(filter(None, trusted), key=lambda generation: (generation.number, str(generation)), reverse=True)
 
 
-def _ours(view: ClusterView, host: HostView) -> bool:
-    owner = host.facts.owner if host.facts is not None else None
-    return owner is not None and owner.cluster_id == view.state.cluster_id
+def _is_claimed_by_us(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's owner file names this cluster."""
+    if host.facts is None or host.facts.owner is None:
+        return False
+    return host.facts.owner.cluster_id == view.state.cluster_id
 
 
 def differences(view: ClusterView, unknown: Sequence[Generation], parts: Mapping[str, str]) -> list[str]:
-    """What the hosts have and the records do not, for people. `unknown` are generations that the records never had.
+    """Describe for people what the hosts have and the records do not.
 
-    A newer generation alone is no difference: the records may have caught up, for example from Git.
+    `unknown` holds the generations that the records never had, and `parts` the digests of the records. A newer
+    generation alone is no difference: the records may have caught up, for example from Git.
     """
+    found = _differences_from(view, unknown[0], parts) if unknown else []
+    # A control-plane host that has seen our generation proves that no host was removed since.
+    is_confirmed = not unknown and any(_has_generation(host) for host in witnesses(view))
+    may_be_stale = view.state.from_backup or _was_deleted_since(view)
+    if may_be_stale and not is_confirmed:
+        rejoining = [host.name for host in released(view) if host.spec]
+        if rejoining:
+            found.append(f"released machines that would join again ({_first_names(rejoining)})")
+    return found
+
+
+def _has_generation(host: HostView) -> bool:
+    return host.facts is not None and host.facts.generation is not None
+
+
+def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str, str]) -> list[str]:
+    """Describe for people how a generation that the records never had differs from their digests, `parts`."""
     found = []
-    if unknown:
-        newest, ours = unknown[0], view.state.current_generation
-        if newest.manager != ours.manager:
-            found.append(f"another manager ({newest.manager})")
-        theirs = {name: value for name, value in newest.parts if name != _PROGRESS}
-        if view.state.rebuild and theirs.get(HOSTS) == dict(ours.parts).get(HOSTS):
-            theirs.pop(HOSTS, None)  # the spec has new machines in the place of the lost ones
-        found += [_WORDS.get(name, f"another {name}") for name, value in theirs.items() if parts.get(name, value) != value]
-        strangers = view.cluster.nodes.keys() - view.hosts.keys()
-        if strangers and theirs.get(HOSTS, parts[HOSTS]) != parts[HOSTS]:
-            found.append(f"Nodes that the records lack ({_some(strangers)})")
-    # A control-plane host that has seen our generation proves that no host was released since.
-    vouched = not unknown and any(host.facts is not None and host.facts.generation for host in witnesses(view))
-    suspect = view.state.from_backup or _deleted_since(view)
-    if suspect and not vouched and (gone := [host.name for host in released(view) if host.spec]):
-        found.append(f"released machines that would join again ({_some(gone)})")
+    ours = view.state.current_generation
+    if newest.manager != ours.manager:
+        found.append(f"another manager ({newest.manager})")
+    theirs = {name: value for name, value in newest.parts if name != _PROGRESS}
+    if view.state.rebuild and theirs.get(HOSTS) == dict(ours.parts).get(HOSTS):
+        theirs.pop(HOSTS, None)  # the spec has new machines in the place of the lost ones
+    for name, value in theirs.items():
+        if name in parts and parts[name] != value:
+            found.append(_WORDS.get(name, f"another {name}"))
+    unknown_nodes = view.cluster.nodes.keys() - view.hosts.keys()
+    if unknown_nodes and theirs.get(HOSTS, parts[HOSTS]) != parts[HOSTS]:
+        found.append(f"Nodes that the records lack ({_first_names(unknown_nodes)})")
     return found
 
 
 def restored_since(view: ClusterView) -> tuple[str, str] | None:
-    """Digest of the request and its stage, if newer records have begun or finished a restore of etcd that these do not know."""
-    newer = next((dict(generation.parts) for generation in shown(view) if not view.state.knows(generation)), {})
+    """Return the request's digest and the stage of a restore that only newer records know, or None if there is none."""
+    unknown = (generation for generation in shown(view) if not view.state.knows(generation))
+    newest = next(unknown, None)
     ours = other_parts(view)[_RESTORE]
-    return None if newer.get(_RESTORE, ours) == ours else (newer[_RESTORE][:-1], newer[_RESTORE][-1])
+    if newest is None:
+        return None
+    theirs = dict(newest.parts).get(_RESTORE, ours)
+    if theirs == ours:
+        return None
+    return theirs[:-1], theirs[-1]
 
 
 def released(view: ClusterView) -> list[HostView]:
-    """Hosts on record whose machines answer and are not part of this cluster any more."""
-    busy = {action.host for action in view.running.values()}  # a claim begins with the record
-    recorded = (host for host in view.hosts.values() if host.entry is not None and not host.entry.leaving)
-    return [host for host in recorded if host.facts is not None and not _ours(view, host) and host.name not in busy]
+    """Return the hosts in the inventory whose machines answer and are no longer claimed by this cluster."""
+    busy = {action.host for action in view.running.values()}  # a claim writes the inventory before it marks the machine
+    unclaimed = []
+    for host in view.hosts.values():
+        if host.entry is None or host.entry.leaving or host.facts is None:
+            continue
+        if not _is_claimed_by_us(view, host) and host.name not in busy:
+            unclaimed.append(host)
+    return unclaimed
 
 
-def _deleted_since(view: ClusterView) -> bool:
-    """True if all control-plane hosts on record were released. No host is left that could show a generation."""
+def _was_deleted_since(view: ClusterView) -> bool:
+    """Return whether all control-plane hosts in the inventory are unclaimed, so that none can show a generation."""
+    if not view.initialized or view.deleting:
+        return False
     recorded = {host.name for host in view.hosts.values() if host.entry is not None and host.was_control_plane}
-    if not view.initialized or view.deleting or not recorded or witnesses(view):
+    if not recorded or witnesses(view):
         return False
     return recorded <= {host.name for host in released(view)}
 
 
-def _some(names: Iterable[str]) -> str:
-    found = sorted(names)
-    return ", ".join(found[:_SHOWN]) + (f" and {len(found) - _SHOWN} more" if len(found) > _SHOWN else "")
+def _first_names(names: Iterable[str]) -> str:
+    """List the first few names in alphabetical order, and count the rest."""
+    ordered = sorted(names)
+    text = ", ".join(ordered[:_MAX_NAMES])
+    if len(ordered) > _MAX_NAMES:
+        text += f" and {len(ordered) - _MAX_NAMES} more"
+    return text
 
 
 def outdated(view: ClusterView, found: Sequence[str], unknown_keys: Mapping[str, Sequence[str]]) -> Hold:
-    """The hold for these differences. Its ID stands for what the hosts have now, so an annotation that stays in Git
-    never takes the cluster over again."""
-    files = {
-        str(file.actual)
-        for host in witnesses(view)
-        for path in OBSERVED_FILES
-        if host.facts is not None and (file := host.facts.files.get(path)) and file.actual
-    }
-    identity = digest(*map(str, shown(view)[:1]), *sorted(files))[:12]
-    texts = [f"the cluster has what these records do not: {', '.join(found)}"] if found else []
+    """Return the hold that keeps outdated records from being applied until a person takes the cluster over.
+
+    `found` is the result of `differences`. `unknown_keys` names, by host, the keys that the records lack.
+    """
+    take_over_id = _take_over_id(view)
+    texts = []
     if unknown_keys:
         host = min(unknown_keys)
-        source = "come from a backup that is older than" if view.state.from_backup else "lack"
-        texts.insert(0, f"the records {source} the keys on {host}: {', '.join(unknown_keys[host])}")
-    command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {TAKE_OVER_ANNOTATION}={identity}"
-    remedy = (
+        verb = "come from a backup that is older than" if view.state.from_backup else "lack"
+        texts.append(f"the records {verb} the keys on {host}: {', '.join(unknown_keys[host])}")
+    if found:
+        texts.append(f"the cluster has what these records do not: {', '.join(found)}")
+    texts.append("nothing is changed" if view.inside else "only snapshots are taken")
+    reason = Reason.PKI_INVALID if unknown_keys else Reason.RECORDS_OUTDATED
+    problem = Problem(reason, "; ".join(texts), remedy=_take_over_remedy(view, take_over_id), cluster=True)
+    return Hold(waits.for_person("the cluster to be taken over"), problem, take_over_id)
+
+
+def _take_over_id(view: ClusterView) -> str:
+    """Return the value of the annotation that takes the cluster over.
+
+    It stands for what the hosts have now, so an annotation that stays in Git never takes the cluster over again.
+    """
+    key_digests = set()
+    for host in witnesses(view):
+        assert host.facts is not None
+        for path in OBSERVED_FILES:
+            file = host.facts.files.get(path)
+            if file is not None and file.actual:
+                key_digests.add(str(file.actual))
+    newest = [str(generation) for generation in shown(view)[:1]]
+    return digest(*newest, *sorted(key_digests))[:12]
+
+
+def _take_over_remedy(view: ClusterView, take_over_id: str) -> str:
+    """Return the remedy for outdated records."""
+    annotation = f"{TAKE_OVER_ANNOTATION}={take_over_id}"
+    command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
+    if view.inside:
+        return (
+            "if the command line has taken the cluster back, let it finish and hand it over: "
+            f"sealcluster retry {view.name}; if its records are lost, apply the newest manifest, then: {command}"
+        )
+    return (
         "unless another manager is the right one, apply the newest manifest, then take the cluster over with the "
         f"hosts' keys: {command}; without an operator: sealcluster take-over {view.name}"
     )
-    if view.inside:
-        remedy = (
-            f"if the command line has taken the cluster back, let it finish and hand it over: sealcluster retry {view.name}; "
-            f"if its records are lost, apply the newest manifest, then: {command}"
-        )
-    reason = Reason.PKI_INVALID if unknown_keys else Reason.RECORDS_OUTDATED
-    message = "; ".join([*texts, "nothing is changed" if view.inside else "only snapshots are taken"])
-    return Hold(waits.for_person("the cluster to be taken over"), Problem(reason, message, remedy=remedy, cluster=True), identity)
 
 
 # --- new generations -------------------------------------------------------------------------------------------------
 def continued(state: StateRecord, newer: Sequence[Generation], manager: str, parts: Mapping[str, str]) -> StateRecord:
-    """The record as the newest one, under a new manager. Whoever has another copy of it now finds a difference.
+    """Return the record with a new generation under `manager`, so that every other copy of it finds a difference.
 
-    `newer` are the generations of hosts that the record never had. All before them count as those of lagging hosts.
+    `newer` holds the generations of hosts that the record never had. All before them count as those of lagging hosts.
     """
-    if newer and newer[0].number >= state.current_generation.number:
-        latest = [generation for generation in newer if generation.number == newer[0].number]
-        state = replace(state, generation=str(latest[0]), earlier_generations=tuple(g.id for g in latest[1:]))
-    elif newer:
-        state = replace(state, earlier_generations=())
-    fence = state.fence + 1 if newer else state.fence  # the other copy may have counted to the same number
+    fence = state.fence
+    if newer:
+        fence += 1  # the other copy may have counted to the same number
+        highest = newer[0].number
+        if highest >= state.current_generation.number:
+            latest, *siblings = [generation for generation in newer if generation.number == highest]
+            sibling_ids = tuple(generation.id for generation in siblings)
+            state = replace(state, generation=str(latest), earlier_generations=sibling_ids)
+        else:
+            state = replace(state, earlier_generations=())
     return replace(state.with_generation(parts, manager), from_backup=False, newer_generation="", fence=fence)

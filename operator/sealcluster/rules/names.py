@@ -1,4 +1,7 @@
-"""Names and the smallest questions that many phases and rules share. Hosts have the journal steps: never change their words."""
+"""Names and small questions that many phases and rules share.
+
+The journals on hosts hold the names of steps, so never change those.
+"""
 
 from __future__ import annotations
 
@@ -27,16 +30,25 @@ CONTROL_PLANE_TAINTS = ("node-role.kubernetes.io/control-plane", "node-role.kube
 
 
 def digest_role(host: HostView) -> str:
-    """The host's role as digests of journalled steps hold it. Never change these words: the steps would run again on existing clusters."""
+    """Return the word for the host's role that enters the digests of journal steps.
+
+    Never change these words: the steps would run again on existing clusters.
+    """
     return "master" if host.is_control_plane else "worker"
 
 
-def running_job(host: HostView, *steps: str) -> str:
-    """Journal step of a job that runs on the host (one of `steps`, if any are given); empty: none."""
-    jobs = host.facts.jobs.values() if host.facts is not None else ()
-    return next((j.step for j in jobs if j.state == "running" and (not steps or j.step in steps)), "")
+def running_job(host: HostView, *steps: str) -> str | None:
+    """Return the journal step of a job that runs on the host, or None. If `steps` are given, only those count."""
+    if host.facts is None:
+        return None
+    for job in host.facts.jobs.values():
+        if job.state != "running":
+            continue
+        if not steps or job.step in steps:
+            return job.step
+    return None
 
 
 def digest_of(file: File) -> str:
-    """sha256 of the content, as facts report it."""
+    """Return the SHA-256 of the file's content, in the form in which the facts of a host report it."""
     return hashlib.sha256(file.content).hexdigest()

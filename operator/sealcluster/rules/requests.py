@@ -1,4 +1,4 @@
-"""What annotations still ask for, and how a phase refuses that. `core.requests` remembers what was served."""
+"""Find the requests in annotations that are still open, and refuse them. `core.requests` remembers what was served."""
 
 from __future__ import annotations
 
@@ -10,24 +10,30 @@ REFUSE = ActionType("refuse", "record the refusal of a request", Stops.NOTHING)
 
 
 def requested(view: ClusterView, annotation: str) -> str:
-    """The annotation's value if it is still to be carried out; otherwise empty."""
+    """Return the annotation's value if it is still to be carried out. A served one is empty, like an absent one."""
     return requests.open_request(view.state, view.annotations, annotation, view.now)
 
 
 def refuse(view: ClusterView, phase: str, annotation: str, why: str) -> tuple[Action, ...]:
-    """The action that records the refusal, unless it is on record. From then on, the request's time runs out."""
-    recorded = requests.refusal_of(view.state, view.annotations, annotation)
-    return () if recorded is not None else (Action(phase, REFUSE, why=why),)
+    """Plan the action that records the refusal of a request, unless it is recorded already.
+
+    From then on, the request stays open only for `core.requests.ARMED_FOR` seconds.
+    """
+    if requests.refusal_of(view.state, view.annotations, annotation) is not None:
+        return ()
+    return (Action(phase, REFUSE, why=why),)
 
 
-def refused_for_good(view: ClusterView, annotation: str) -> str:
-    """Why the annotation's value was refused, once it will not be carried out any more; otherwise empty."""
+def reason_for_final_refusal(view: ClusterView, annotation: str) -> str | None:
+    """Return why the annotation's value was refused, or None if it was not refused or may still be carried out."""
     refusal = requests.refusal_of(view.state, view.annotations, annotation)
-    return refusal.why if refusal is not None and not requested(view, annotation) else ""
+    if refusal is None or requested(view, annotation):
+        return None
+    return refusal.why
 
 
-def ask_again(view: ClusterView, annotation: str) -> str:
-    """The remedy for a request that was refused for good."""
+def remedy_after_refusal(view: ClusterView, annotation: str) -> str:
+    """Return the remedy for a request whose refusal is final."""
     value = requests.unused_value(view.state, annotation, view.annotations.get(annotation, ""))
     command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}={value}"
     return f"remove the annotation {annotation}, or remove the cause and ask again: {command}"

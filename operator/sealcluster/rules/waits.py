@@ -47,13 +47,14 @@ def etcd_change(name: str) -> Wait:
 
 
 def maintenance(name: str) -> Wait:
-    """Return the wait for a host that a person has set aside."""
+    """Return the wait for the end of a host's maintenance."""
     return for_person(f"the maintenance of {name} to end", name)
 
 
 def join(host: HostView) -> Wait:
     """Return the wait for the join of a host."""
-    return for_step(f"{host.name} to join", JOIN_CONTROL_PLANE if host.is_control_plane else "join-workers", host.name)
+    phase = JOIN_CONTROL_PLANE if host.is_control_plane else "join-workers"
+    return for_step(f"{host.name} to join", phase, host.name)
 
 
 def update(name: str) -> Wait:

@@ -75,7 +75,7 @@ def test_without_the_gate_a_volume_loses_its_last_replica(gates):
 @pytest.mark.parametrize("seed", [70001, 70002])
 def test_random_operations_keep_a_replica_only_with_the_gate(monkeypatch, seed):
     assert day_two.run(seed)[0].problems == []
-    monkeypatch.setattr(disruption, "reason_to_await_gates", lambda *_arguments: "")
+    monkeypatch.setattr(disruption, "reason_to_await_gates", lambda *_arguments: None)
     assert "has lost its last healthy replica" in "; ".join(day_two.run(seed)[0].problems)
 
 

@@ -40,7 +40,7 @@ def two_members_and_a_new_host():
     return replace(view, spec=three, hosts={**view.hosts, "m3": views.host(three.hosts[2])})
 
 
-GO = ""
+GO = None
 API_3, ETCD_3, API_2, ETCD_2 = "the API server on m3", "etcd on m3 to be healthy", "the API server on m2", "etcd on m2"
 FEW, BACK, JOIN = "more healthy etcd members", "the control plane on m2 to be back", "m3 to join"
 UPGRADES, RESTARTS = "m2 to finish its step: upgrade", "m2 to finish its step: restart"

@@ -35,7 +35,7 @@ def test_its_node_does_not_prove_that_the_join_has_ended():
     ids=["no change on record", "unreachable for longer than a join may take", "reachable", "released"],
 )
 def test_otherwise_the_lock_is_free(view):
-    assert unreachable_holder(view) == ""
+    assert unreachable_holder(view) is None
 
 
 def test_no_other_member_is_removed_meanwhile():

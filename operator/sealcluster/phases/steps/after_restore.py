@@ -1,4 +1,4 @@
-"""Write again what a restore of etcd has taken back (`rules.etcd.after_restore`)."""
+"""Write again what a restore of etcd has rolled back. `rules.etcd.after_restore` decides what that is."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
     assert view.pki is not None
     if Pending.VERSION in refresh.parts:
         await _bind_roles(context)
-    host, config = refresh.host, b""
-    parts: tuple[str, ...] = ()
+    host = refresh.host
+    config = b""
+    image_parts: tuple[str, ...] = ()
     if refresh.parts != {Pending.VERSION}:
         inputs = replace(cluster_inputs(view), kubernetes_version=refresh.version)
         config = render_init(inputs, node_inputs(view, host)).encode()
-        on_the_way = (image for image in view.intermediate_for(host) if image.version == refresh.version)
-        parts = tuple(part for image in on_the_way for part in kubeadm_parts(image))
+        image_parts = _intermediate_kubeadm_parts(view, host, refresh.version)
     identity = digest(view.state.restore.request, refresh.version, *sorted(refresh.parts))
-    if parts and not host.running(REFRESH_JOB, identity):
-        missing = await context.executor.missing(host.name, parts)
+    if image_parts and not host.running(REFRESH_JOB, identity):
+        missing = await context.executor.missing(host.name, image_parts)
         await context.executor.send(host.name, sorted(missing), context.progress)
     op = RefreshConfiguration(
         paths.rootfs(view.name),
@@ -48,28 +48,39 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
         in_use(view.pki.ca)[0],
         config,
         addons=Pending.ADDONS in refresh.parts,
-        parts=parts,
+        parts=image_parts,
         files=api_server_files(view) if config else (),
     )
     await context.executor.run(host.name, Job(REFRESH_JOB, identity, op, timeout=300), reason=Reason.RESTORE_FAILED)
-    await _done(context, view, refresh.parts)
+    await _record_done(context, view, refresh.parts)
+
+
+def _intermediate_kubeadm_parts(view: ClusterView, host: HostView, version: str) -> tuple[str, ...]:
+    """Return the image parts with the kubeadm of this version, if it is an intermediate version of an upgrade."""
+    parts: list[str] = []
+    for image in view.intermediate_for(host):
+        if image.version == version:
+            parts.extend(kubeadm_parts(image))
+    return tuple(parts)
 
 
 async def _bind_roles(context: Context) -> None:
-    """Certificates of later versions get their rights from role bindings, and kubeadm itself needs one of them.
+    """Create the role bindings that a snapshot of an earlier version lacks.
 
-    If a snapshot of such a version lacks the binding of admin.conf, a person has revoked it on purpose.
+    Certificates of later versions get their rights from them, and kubeadm itself needs one. If a snapshot of such a
+    later version lacks the binding of admin.conf, a person has revoked it on purpose, so it is not created again.
     """
     workload = context.executor.workload
     restored = version_numbers(await workload.kubeadm_version())
-    await workload.bind_roles(admins=bool(restored) and restored < (1, SUPER_ADMIN_MINOR))
+    predates_admin_binding = bool(restored) and restored < (1, SUPER_ADMIN_MINOR)
+    await workload.bind_roles(admins=predates_admin_binding)
 
 
 async def delete_former_nodes(context: Context, view: ClusterView) -> None:
     """Delete the Nodes that the snapshot has brought back."""
     for node in former_nodes(view):
         await context.executor.workload.delete_node(node.name, node.uid)
-    await _done(context, view, {Pending.NODES})
+    await _record_done(context, view, {Pending.NODES})
 
 
 async def restart_host_pods(context: Context, view: ClusterView, host: HostView) -> None:
@@ -80,16 +91,18 @@ async def restart_host_pods(context: Context, view: ClusterView, host: HostView)
 
 async def record_present_addresses(context: Context, view: ClusterView) -> None:
     """Record that no former address is left in the API."""
-    await _done(context, view, {Pending.ADDRESSES})
+    await _record_done(context, view, {Pending.ADDRESSES})
 
 
 async def encrypt_secrets(context: Context, view: ClusterView) -> None:
     """Write all Secrets again: the snapshot may have them under a key that was replaced since."""
     await context.executor.workload.encrypt_secrets()
-    await _done(context, view, {Pending.SECRETS})
+    await _record_done(context, view, {Pending.SECRETS})
 
 
-async def _done(context: Context, view: ClusterView, parts: Collection[Pending]) -> None:
+async def _record_done(context: Context, view: ClusterView, parts: Collection[Pending]) -> None:
+    """Remove these parts from what the state record lists as pending after the restore."""
+
     def without(state: StateRecord) -> StateRecord:
         if state.restore.request != view.state.restore.request:  # another restore has begun meanwhile
             return state

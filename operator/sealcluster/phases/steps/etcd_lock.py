@@ -1,4 +1,7 @@
-"""Persistent lock for etcd membership changes. An unreachable host may still be running one."""
+"""Change etcd's members under a lock in the state record.
+
+The lock is stored because an unreachable host may still be running a change.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job
+from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
@@ -18,18 +22,23 @@ from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
 
 @contextlib.asynccontextmanager
 async def etcd_lock(context: Context, host: str) -> AsyncIterator[None]:
-    """Hold the lock while a change runs on this host. It is released only when the change was seen to end, well or not."""
+    """Hold the lock while a change runs on this host. Unlock it only when the change was seen to succeed or to fail."""
     await context.executor.update_state(lambda state: replace(state, changing=host))
     try:
         yield
     except JobFailed:
-        await _release(context, host)
+        await _unlock(context, host)
         raise
-    await _release(context, host)
+    await _unlock(context, host)
 
 
-async def _release(context: Context, host: str) -> None:
-    await context.executor.update_state(lambda state: replace(state, changing="") if state.changing == host else state)
+async def _unlock(context: Context, host: str) -> None:
+    """Unlock the lock, unless another host holds it by now."""
+
+    def unlocked(state: StateRecord) -> StateRecord:
+        return replace(state, changing="") if state.changing == host else state
+
+    await context.executor.update_state(unlocked)
 
 
 async def remove_member(context: Context, view: ClusterView, host: HostView, *, on: str) -> None:
@@ -43,13 +52,16 @@ async def remove_member(context: Context, view: ClusterView, host: HostView, *, 
 
 
 async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
-    """Before an etcd member is removed: shut out older operators on its host, and check that no join runs there.
+    """Fence older operators off a host whose member is to be removed. Raises TransientError if an etcd job runs there.
 
     An operator that was superseded a moment ago may have started a join after we observed the host.
     """
     if host.facts is None:
         return
     facts = await context.executor.hold(host.name)
-    busy = next((j.step for j in facts.jobs.values() if j.state == "running" and j.step in ETCD_JOBS), "") if facts else ""
-    if busy:
-        raise TransientError(f"removing an etcd member: {busy} runs on {host.name}", host=host.name, reason=Reason.ETCD_UNHEALTHY)
+    if facts is None:
+        return
+    for job in facts.jobs.values():
+        if job.state == "running" and job.step in ETCD_JOBS:
+            text = f"removing an etcd member: {job.step} runs on {host.name}"
+            raise TransientError(text, host=host.name, reason=Reason.ETCD_UNHEALTHY)

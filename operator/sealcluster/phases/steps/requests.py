@@ -9,6 +9,6 @@ from sealcluster.phases.base import Context
 
 
 async def record_refusal(context: Context, view: ClusterView, annotation: str, why: str) -> None:
-    """Carry out `rules.requests.REFUSE`."""
+    """Record that the annotation's value is refused, and why. This carries out `rules.requests.REFUSE`."""
     refusal = Refusal(view.annotations[annotation], why, view.now)
     await context.executor.update_state(lambda state: with_refusal(state, annotation, refusal))

@@ -1,4 +1,4 @@
-"""What SealCluster keeps in etcd, and has to write again after a restore has taken it back.
+"""Decide what SealCluster must write into etcd again after a restore has rolled it back.
 
 `RestoreRecord.pending` lists it. Labels, taints, cordons and the Nodes of hosts that joined after the snapshot are not
 here: their phases observe them.
@@ -21,12 +21,12 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.names import running_job
 
-_READERS = (JOIN_JOB, UPGRADE_JOB, SETTINGS_JOB)
+_KUBEADM_JOBS = (JOIN_JOB, UPGRADE_JOB, SETTINGS_JOB)
 """Jobs in which kubeadm reads the cluster's configuration and Nodes."""
 
 
 class Refresh(NamedTuple):
-    """What can be written now of kubeadm's configuration."""
+    """One write of kubeadm's configuration: the host that runs it, the Kubernetes version, and the parts to write."""
 
     host: HostView
     version: str
@@ -34,58 +34,81 @@ class Refresh(NamedTuple):
 
 
 def pending_after_restore(view: ClusterView) -> tuple[str, ...]:
-    """What the running restore takes back. After a return to an earlier version, the update configures every host."""
+    """Return the parts that must be written again when the running restore has ended."""
     if view.adopted:  # kubeadm's configuration is not ours
         return (Pending.NODES,)
-    configuration = (Pending.VERSION,) if view.state.restore.version else (Pending.VERSION, Pending.SETTINGS, Pending.ADDONS)
-    secrets = (Pending.SECRETS,) if view.state.encryption.request else ()
-    return (*configuration, Pending.NODES, Pending.ADDRESSES, *secrets)
+    pending = [Pending.VERSION]
+    if not view.state.restore.version:  # after a return to an earlier version, the update configures every host
+        pending += [Pending.SETTINGS, Pending.ADDONS]
+    pending += [Pending.NODES, Pending.ADDRESSES]
+    if view.state.encryption.request:
+        pending.append(Pending.SECRETS)
+    return tuple(pending)
 
 
 def next_refresh(view: ClusterView) -> Refresh | None:
-    """The next write of kubeadm's configuration; None if nothing that is pending can be written now.
+    """Return the next write of kubeadm's configuration, or None if nothing that is pending can be written now.
 
-    The version is that of the newest API server, as in an upgrade. Settings that no host has yet are not written: they
-    may still need their approval, or be taken back. Add-ons follow the last control-plane host, as in an upgrade.
+    The version is that of the newest API server, as in an upgrade.
     """
     pending = view.state.restore.pending
     if not pending:
         return None
-    hosts = [h for h in view.joined_control_plane if h.facts is not None]
-    serving = [h for h in hosts if h.name in view.cluster.ready_control_plane and not h.leaving]
+    reachable = [host for host in view.joined_control_plane if host.facts is not None]
+    serving = [host for host in reachable if host.name in view.cluster.ready_control_plane and not host.leaving]
     if not serving:
         return None
-    version = max(map(view.version_of, hosts), key=version_numbers)
-    able = [h for h in serving if view.version_of(h) == version and view.node(h) is not None]
-    possible = {Pending.VERSION}
-    if able and view.images and not view.updates.ahead and any(h.name not in view.updates.unconfigured for h in hosts):
-        possible.add(Pending.SETTINGS)
-        if not view.updates.updating_control_plane and all(view.version_of(h) == version for h in hosts):
-            possible.add(Pending.ADDONS)
-    parts = frozenset(part for part in possible if part in pending)
+    version = max(map(view.version_of, reachable), key=version_numbers)
+    up_to_date = [host for host in serving if view.version_of(host) == version and view.node(host) is not None]
+    writable = {Pending.VERSION}
+    if up_to_date and _can_write_settings(view, reachable):
+        writable.add(Pending.SETTINGS)
+        if _can_write_addons(view, reachable, version):
+            writable.add(Pending.ADDONS)
+    parts = frozenset(part for part in writable if part in pending)
     if not parts:
         return None
-    return Refresh(min(able or serving, key=lambda h: h.maintenance), version, parts)
+    candidates = up_to_date or serving
+    chosen = min(candidates, key=lambda host: host.maintenance)  # a host in maintenance is the last choice
+    return Refresh(chosen, version, parts)
+
+
+def _can_write_settings(view: ClusterView, control_plane: list[HostView]) -> bool:
+    """Return whether one of these hosts runs with the spec's settings.
+
+    Settings that no host has yet are not written: they may still need their approval, or be reverted.
+    """
+    if not view.images or view.updates.ahead:
+        return False
+    return any(host.name not in view.updates.unconfigured for host in control_plane)
+
+
+def _can_write_addons(view: ClusterView, control_plane: list[HostView], version: str) -> bool:
+    """Return whether all these hosts have finished their update. Add-ons follow the last one, as in an upgrade."""
+    if view.updates.updating_control_plane:
+        return False
+    return all(view.version_of(host) == version for host in control_plane)
 
 
 def former_nodes(view: ClusterView) -> list[NodeFacts]:
-    """Nodes of hosts that were released after the snapshot. A host that has joined again since needs a new one."""
-    released = frozenset(view.state.released)
-    nodes = (node for name, node in view.cluster.nodes.items() if name in released)
-    return [node for node in nodes if not _belongs_to(view, view.hosts.get(node.name))]
+    """Return the Nodes of hosts that were removed after the snapshot. A host that has joined again needs a new one."""
+    removed = frozenset(view.state.released)
+    nodes = (node for name, node in view.cluster.nodes.items() if name in removed)
+    return [node for node in nodes if not _may_own_node(view, view.hosts.get(node.name))]
 
 
-def _belongs_to(view: ClusterView, host: HostView | None) -> bool:
-    """True if the Node with the host's name is, or may be, that of its present membership."""
+def _may_own_node(view: ClusterView, host: HostView | None) -> bool:
+    """Return whether the Node with the host's name is, or may be, that of its present membership."""
     if host is None:
         return False
     if host.facts is None or running_job(host, JOIN_JOB):
         return True
-    entry, taken = host.facts.journal.get(JOIN_JOB), view.state.restore.snapshot_time
-    if not taken:  # a rebuild: new machines take over the Nodes of the lost ones, with what people have set on them
+    snapshot_time = view.state.restore.snapshot_time
+    if not snapshot_time:  # a rebuild: new machines inherit the Nodes of lost ones, with what people have set on them
         return True
-    joined_later = entry is not None and taken < entry.time - host.facts.skew
-    return view.joined(host) and not joined_later
+    join = host.facts.journal.get(JOIN_JOB)
+    joined_after_snapshot = join is not None and snapshot_time < join.time - host.facts.skew
+    return view.joined(host) and not joined_after_snapshot
 
 
 def host_pods_digest(view: ClusterView, host: HostView) -> str:
@@ -94,24 +117,34 @@ def host_pods_digest(view: ClusterView, host: HostView) -> str:
 
 
 def hosts_with_former_addresses(view: ClusterView) -> list[HostView]:
-    """Return the hosts of which the restored etcd may hold a former address, until the pods in their network have restarted.
+    """Return the hosts whose former address the restored etcd may hold until the pods in their network restart.
 
-    Those are all that ever moved, because clocks cannot tell whether the snapshot is older, and those that do not answer.
+    These are the unreachable hosts and all that ever moved, because clocks cannot tell whether the snapshot is older.
     """
     if Pending.ADDRESSES not in view.state.restore.pending:
         return []
-    hosts = (h for h in view.desired if view.joined(h) and (h.facts is None or MOVE_JOB in h.facts.journal))
-    return [h for h in hosts if not h.done(HOST_PODS_JOB, host_pods_digest(view, h))]
+    hosts = []
+    for host in view.desired:
+        if not view.joined(host):
+            continue
+        may_have_moved = host.facts is None or MOVE_JOB in host.facts.journal
+        if may_have_moved and not host.done(HOST_PODS_JOB, host_pods_digest(view, host)):
+            hosts.append(host)
+    return hosts
 
 
 def wait_for_refresh(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """The plans in which joins and updates wait until kubeadm finds the present in the cluster, not the snapshot."""
-    if next_refresh(view) is None and not (Pending.NODES in view.state.restore.pending and view.cluster.reachable):
+    """Return the plans with a wait on joins and updates while kubeadm would read the snapshot's outdated objects."""
+    deletes_nodes = Pending.NODES in view.state.restore.pending and view.cluster.reachable
+    if next_refresh(view) is None and not deletes_nodes:
         return dict(plans)
+    refresh = waits.for_step("the restored etcd to be brought up to date", "etcd-restore")
 
-    def held(action: Action) -> Action:
-        if action.job not in _READERS or action.waiting_for or action.key in view.running_keys:
+    def with_wait(action: Action) -> Action:
+        if action.job not in _KUBEADM_JOBS:
             return action
-        return replace(action, waiting_for=waits.for_step("the restored etcd to be brought up to date", "etcd-restore"))
+        if action.waiting_for or action.key in view.running_keys:
+            return action
+        return replace(action, waiting_for=refresh)
 
-    return {name: replace(plan, actions=tuple(map(held, plan.actions))) for name, plan in plans.items()}
+    return {name: replace(plan, actions=tuple(map(with_wait, plan.actions))) for name, plan in plans.items()}

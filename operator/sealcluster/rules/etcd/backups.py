@@ -1,4 +1,7 @@
-"""Which snapshot becomes the next backup, and which backups are no longer needed. Their content orders them."""
+"""Decide which snapshot becomes the next backup, and which backups are no longer needed.
+
+Backups are ordered by their content, not by the time of their upload.
+"""
 
 from __future__ import annotations
 
@@ -7,15 +10,13 @@ from dataclasses import dataclass
 from sealcluster.api import duration
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
-from sealcluster.core.plan import action_key
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd.snapshots import KEYS_JOB, TAKE, healthy, unsaved_keys, why_due
-from sealcluster.rules.names import ETCD_SNAPSHOTS
+from sealcluster.rules.etcd.snapshots import KEYS_JOB, has_failed_snapshot, has_healthy_member, reason_for_snapshot, unsaved_keys
 
 
 @dataclass(frozen=True, slots=True)
 class NextBackup:
-    """A snapshot that the store must get."""
+    """A snapshot that must be uploaded to the backup store."""
 
     host: str
     snapshot: Snapshot
@@ -24,69 +25,93 @@ class NextBackup:
 
 
 def next_backup(view: ClusterView) -> NextBackup | None:
-    """None if the store has everything, or if a snapshot is about to be taken. Older data never displaces newer."""
+    """Return the snapshot to upload, or None if the store has everything or a snapshot is about to be taken.
+
+    Older data never displaces newer.
+    """
     assert view.backups is not None
-    host = _source(view)
+    host = _source_host(view)
     if host is None:
         return None
-    snapshot, newest = _snapshots(host)[0], next(iter(view.backups.found), None)
+    snapshot = _snapshots(host)[0]
     keys = unsaved_keys(view)
     why = "the cluster's keys have changed" if keys else "the store does not have the newest snapshot"
-    if newest is None:
+    if not view.backups.found:
         return NextBackup(host.name, snapshot, 0, why)
-    ours, stored = (snapshot.revision, round(snapshot.time)), (newest.revision, newest.time)
-    if ours > stored:
+    newest = view.backups.found[0]
+    on_host = (snapshot.revision, round(snapshot.time))
+    in_store = (newest.revision, newest.time)
+    if on_host > in_store:
         return NextBackup(host.name, snapshot, newest.series, why)
-    if _rewound(view, host, newest) or (keys and (ours == stored or host.done(KEYS_JOB, keys))):
-        return NextBackup(host.name, snapshot, newest.series + 1, why)
-    return None
+
+    # The snapshot is not newer by its content, so only a new series can make it the newest backup.
+    in_new_series = NextBackup(host.name, snapshot, newest.series + 1, why)
+    if _was_restored_by_hand(view, host, newest):
+        return in_new_series
+    if keys is None:
+        return None
+    fits_new_keys = on_host == in_store or host.done(KEYS_JOB, keys)
+    return in_new_series if fits_new_keys else None
 
 
 def _snapshots(host: HostView) -> tuple[Snapshot, ...]:
+    """Return the host's snapshots, the newest first."""
     return host.facts.snapshots if host.facts is not None else ()
 
 
-def _works(view: ClusterView, host: HostView) -> bool:
-    return healthy(host) and action_key(ETCD_SNAPSHOTS, host.name, TAKE) not in view.failures
+def _takes_snapshots(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's etcd member is healthy and its last attempt at a snapshot has not failed."""
+    return has_healthy_member(host) and not has_failed_snapshot(view, host)
 
 
-def _source(view: ClusterView) -> HostView | None:
-    """The control-plane host whose newest snapshot is stored. All have snapshots of the same data, so one is enough."""
+def _source_host(view: ClusterView) -> HostView | None:
+    """Return the control-plane host whose newest snapshot is uploaded, or None if a snapshot must be taken first.
+
+    All hosts have snapshots of the same data, so one is enough.
+    """
     hosts = [host for host in view.joined_control_plane if host.facts is not None and not host.leaving]
-    if keys := unsaved_keys(view):
+    with_snapshots = [host for host in hosts if _snapshots(host)]
+    keys = unsaved_keys(view)
+    if keys is not None:
         # Only a snapshot from after the change is sure to be readable with the new keys.
-        after = [host for host in hosts if host.done(KEYS_JOB, keys) and _snapshots(host)]
-        if after or any(_works(view, host) and not host.maintenance for host in hosts):
-            return next(iter(after), None)
-    hosts = [host for host in hosts if _snapshots(host)]
-    working = next((host for host in hosts if _works(view, host) and not host.maintenance), None)
-    if working is not None:
-        return None if why_due(view, working) else working
-    return max(hosts, key=lambda host: _snapshots(host)[0].revision, default=None)
+        for host in with_snapshots:
+            if host.done(KEYS_JOB, keys):
+                return host
+        if any(_takes_snapshots(view, host) and not host.maintenance for host in hosts):
+            return None
+    for host in with_snapshots:
+        if _takes_snapshots(view, host) and not host.maintenance:
+            return None if reason_for_snapshot(view, host) else host
+    return max(with_snapshots, key=lambda host: _snapshots(host)[0].revision, default=None)
 
 
-def _rewound(view: ClusterView, host: HostView, newest: Backup) -> bool:
-    """True if the running etcd has a lower revision than the newest backup: somebody has restored it by hand.
+def _was_restored_by_hand(view: ClusterView, host: HostView, newest: Backup) -> bool:
+    """Return whether the host's snapshot, whose revision is not above the newest backup's, was taken after it.
 
-    The snapshot must be the later one by the clocks of the hosts and by that of the store. Either may be wrong.
+    Somebody has then restored etcd by hand. The clocks of the hosts and that of the store must agree on the order,
+    because either may be wrong.
     """
     snapshot = _snapshots(host)[0]
     age = view.clock_of(host) - snapshot.time
-    return _works(view, host) and round(snapshot.time) > newest.time and age < view.now - newest.stored
+    later_by_hosts = round(snapshot.time) > newest.time
+    later_by_store = age < view.now - newest.stored
+    return _takes_snapshots(view, host) and later_by_hosts and later_by_store
 
 
 def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
-    """Backups to delete. Ages count from the newest one, which always stays: backups that have stopped delete nothing.
+    """Return the backups to delete, because they are too many or too old.
 
-    A backup must be too old by the clock of its host and by that of the store, so one wrong clock deletes nothing.
+    Ages count from the newest backup, which always stays. So nothing is deleted when backups have stopped.
     """
-    settings, backups = view.spec.etcd.backup, view.backups
-    if settings is None or backups is None or not backups.found:
+    settings = view.spec.etcd.backup
+    if settings is None or view.backups is None or not view.backups.found:
         return ()
-    newest = backups.found[0]
-    limit = duration(settings.max_age).total_seconds() if settings.max_age else float("inf")
-    return tuple(
-        backup
-        for number, backup in enumerate(backups.found)
-        if number >= settings.keep or min(newest.stored - backup.stored, newest.time - backup.time) > limit
-    )
+    newest = view.backups.found[0]
+    max_age = duration(settings.max_age).total_seconds() if settings.max_age else float("inf")
+    outdated = []
+    for position, backup in enumerate(view.backups.found):
+        # It must be too old by the clock of the store and by that of its host, so one wrong clock deletes nothing.
+        age = min(newest.stored - backup.stored, newest.time - backup.time)
+        if position >= settings.keep or age > max_age:
+            outdated.append(backup)
+    return tuple(outdated)

@@ -1,4 +1,4 @@
-"""How far a restore of etcd has come, by the state record and the hosts' journals."""
+"""Tell how far a restore of etcd has come, from the state record and the hosts' journals."""
 
 from __future__ import annotations
 
@@ -28,47 +28,58 @@ _NOTHING_REPLACED = (1, 66)
 
 
 def parse_request(request: str) -> tuple[str, int]:
-    """Host and revision in ``<host>/<revision>``. Anything after an ``@`` only makes the request a new one.
+    """Return the host and the revision in ``<host>/<revision>``. A suffix after ``@`` only makes the request a new one.
 
     The revision is 0 for `OWN_DATA`, and -1 if it is no revision.
     """
-    host, _, revision = request.partition("@")[0].strip().rpartition("/")
+    snapshot_name = request.partition("@")[0].strip()
+    host, _, revision = snapshot_name.rpartition("/")
     if revision == OWN_DATA:
         return host, 0
     is_number = revision.isascii() and revision.isdigit() and len(revision) < 20
-    return host, (int(revision) if is_number else 0) or -1
+    if not is_number or int(revision) == 0:
+        return host, -1
+    return host, int(revision)
 
 
 def source_of(view: ClusterView, request: str) -> HostView | None:
-    """The host that has the snapshot."""
-    return view.hosts.get(parse_request(request)[0])
+    """Return the host that has the requested snapshot, or None if the cluster has no host of that name."""
+    name, _ = parse_request(request)
+    return view.hosts.get(name)
 
 
 def snapshot_of(view: ClusterView, request: str) -> Snapshot | None:
-    """The snapshot, if its host answers and has it. A member's own data count as one that is taken now."""
+    """Return the requested snapshot, if its host answers and has it. A member's own data count as one taken now."""
     host = source_of(view, request)
-    if host is not None and host.facts is not None and host.was_control_plane and parse_request(request)[1] == 0:
+    if host is None or host.facts is None:
+        return None
+    _, revision = parse_request(request)
+    wants_own_data = revision == 0
+    if wants_own_data and host.was_control_plane:
         return Snapshot(number=0, time=view.clock_of(host), revision=0, size=0, version=view.version_of(host))
-    snapshots = host.facts.snapshots if host is not None and host.facts is not None else ()
-    return next((s for s in snapshots if s.revision == parse_request(request)[1]), None)
+    return next((snapshot for snapshot in host.facts.snapshots if snapshot.revision == revision), None)
 
 
 def restore_digest(view: ClusterView, request: str) -> str:
-    """Identity of the restore in the hosts' journals."""
+    """Return the identity of the restore in the hosts' journals."""
     return digest("restore", view.state.cluster_id, request)
 
 
 def control_plane_on_record(view: ClusterView) -> list[HostView]:
-    """Hosts that were claimed for the control plane and are not released yet."""
-    return [h for h in view.hosts.values() if h.entry is not None and h.was_control_plane]
+    """Return the hosts that were claimed for the control plane and are still in the inventory."""
+    return [host for host in view.hosts.values() if host.entry is not None and host.was_control_plane]
 
 
 def members(view: ClusterView) -> list[HostView]:
-    """Control-plane hosts that may run etcd. Left out are only those that a person has removed and declared lost."""
+    """Return the control-plane hosts that may run etcd.
+
+    An unreachable host counts until a person has removed it from the spec and acknowledged it as lost.
+    """
     found = []
     for host in control_plane_on_record(view):
         if host.facts is None or out_of_reach(host):
-            if not (host.leaving and acknowledged(view, host)):
+            is_given_up = host.leaving and acknowledged(view, host)
+            if not is_given_up:
                 found.append(host)
         elif view.joined(host):
             found.append(host)
@@ -76,56 +87,77 @@ def members(view: ClusterView) -> list[HostView]:
 
 
 def entry_of(view: ClusterView, host: HostView, step: str) -> JournalEntry | None:
-    """The host's journal entry of this step of the latest restore."""
-    entry = host.facts.journal.get(step) if host.facts is not None else None
-    return entry if entry is not None and entry.digest == restore_digest(view, view.state.restore.request) else None
+    """Return the host's journal entry for this step of the latest restore, if it has one."""
+    if host.facts is None:
+        return None
+    entry = host.facts.journal.get(step)
+    if entry is None or entry.digest != restore_digest(view, view.state.restore.request):
+        return None
+    return entry
 
 
 def has_done(view: ClusterView, host: HostView, step: str) -> bool:
-    """True if the host has done this step of the latest restore."""
+    """Return whether the host has done this step of the latest restore."""
     return host.done(step, restore_digest(view, view.state.restore.request))
 
 
 def can_abort(view: ClusterView) -> bool:
-    """True while a restore runs and every host certainly has the data and the static pods from before it."""
+    """Return whether a restore runs and every host certainly still has the data and the static pods from before it."""
     record = view.state.restore
-    if not (record.running and record.reversible):
+    if not record.running or not record.reversible:
         return False
     if any(action.job in (RETURN_JOB, RESTORE_JOB) for action in view.running.values()):
         return False
     if not record.replacing:
         return True
+    if record.version:
+        return False  # the static pods of the earlier version may be in place
     source = source_of(view, record.request)
-    if record.version or source is None or source.facts is None or running_job(source, RESTORE_JOB):
+    if source is None or source.facts is None or running_job(source, RESTORE_JOB):
         return False
     entry = entry_of(view, source, RESTORE_JOB)
-    return entry is None or (entry.state == "failed" and entry.rc in _NOTHING_REPLACED)
+    if entry is None:
+        return True
+    return entry.state == "failed" and entry.rc in _NOTHING_REPLACED
 
 
-def taken_back(view: ClusterView) -> bool:
-    """True if a person has removed the request. An older value that Git has put back takes nothing back."""
+def is_withdrawn(view: ClusterView) -> bool:
+    """Return whether a person has removed the request. An older value that Git has put back withdraws nothing."""
     value = view.annotations.get(RESTORE_ANNOTATION)
-    return view.keeps_annotations if value is None else not value
+    if value is None:
+        return view.keeps_annotations  # those of the command line last for one command only
+    return not value
 
 
 def must_resume(view: ClusterView, host: HostView) -> bool:
-    """True if an aborted restore has prepared or stopped something on this host."""
-    if not view.state.restore.aborted or host.facts is None or host.entry is None or out_of_reach(host):
+    """Return whether an aborted restore has prepared or stopped something on this host that is not undone yet."""
+    if not view.state.restore.aborted:
+        return False
+    if host.facts is None or host.entry is None or out_of_reach(host):
         return False
     if host.entry.leaving and entry_of(view, host, STOP_JOB) is None:
         return False  # an earlier restore may have stopped it for good
-    steps = [step for step in (PREPARE_JOB, STOP_JOB) if step in host.facts.journal]
-    return not all(host.done(RESUME_JOB) and host.facts.after(RESUME_JOB, step) for step in steps)
+    for step in (PREPARE_JOB, STOP_JOB):
+        if step not in host.facts.journal:
+            continue
+        is_undone = host.done(RESUME_JOB) and host.facts.after(RESUME_JOB, step)
+        if not is_undone:
+            return True
+    return False
 
 
 def left_stopped(host: HostView) -> bool:
-    """True if a restore has stopped this host's control plane, and nothing has started it since."""
+    """Return whether a restore has stopped this host's control plane, and nothing has started it since."""
     facts = host.facts
     if facts is None or STOP_JOB not in facts.journal:
         return False
-    return not any(facts.done(step) and facts.after(step, STOP_JOB) for step in (RESTORE_JOB, START_JOB, RESUME_JOB))
+    starting_steps = (RESTORE_JOB, START_JOB, RESUME_JOB)
+    return not any(facts.done(step) and facts.after(step, STOP_JOB) for step in starting_steps)
 
 
 def before_restore(host: HostView, step: str) -> bool:
-    """True if this step was done before etcd was restored, so that its effect on the cluster may be lost."""
-    return host.facts is not None and not (host.facts.after(step, STOP_JOB) and host.facts.after(step, RETURN_JOB))
+    """Return whether this step was done before etcd was restored, so that its effect on the cluster may be lost."""
+    if host.facts is None:
+        return False
+    ran_afterwards = host.facts.after(step, STOP_JOB) and host.facts.after(step, RETURN_JOB)
+    return not ran_afterwards

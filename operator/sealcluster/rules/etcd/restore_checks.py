@@ -1,4 +1,4 @@
-"""When etcd needs a restore, which snapshot to name for it, and why a restore must not begin."""
+"""Decide when etcd needs a restore, which snapshot to suggest for it, and why a restore must not begin."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
@@ -38,14 +39,14 @@ OTHER_SNAPSHOT = f"see `sealcluster snapshots` for what there is, or remove the 
 
 
 class Obstacle(NamedTuple):
-    """Why a restore cannot begin, and what a person can do."""
+    """The reason why a restore cannot begin, and its remedy."""
 
     why: str
     remedy: str = OTHER_SNAPSHOT
 
 
 def obstacle(view: ClusterView, request: str) -> Obstacle | None:
-    """The first reason against this restore."""
+    """Return the first obstacle to this restore, or None if it can begin."""
     checks = (
         _operator_is_outside,
         _every_member_is_known,
@@ -55,13 +56,19 @@ def obstacle(view: ClusterView, request: str) -> Obstacle | None:
         _snapshot_is_readable,
         _version_can_return,
     )
-    return next((found for check in checks if (found := check(view, request)) is not None), None)
+    for check in checks:
+        found = check(view, request)
+        if found is not None:
+            return found
+    return None
 
 
 def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
+    """Require that the operator does not run in the cluster that it restores."""
     if not view.inside:
         return None
-    return Obstacle("the operator runs in this cluster, and would stop its own API", restore_from_outside(view.name, request))
+    remedy = restore_from_outside(view.name, request)
+    return Obstacle("the operator runs in this cluster, and would stop its own API", remedy)
 
 
 def restore_from_outside(name: str, request: str) -> str:
@@ -70,113 +77,153 @@ def restore_from_outside(name: str, request: str) -> str:
 
 
 def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:
-    """People join hosts to an adopted cluster with kubeadm."""
-    strangers = members_without_host(view) if view.state.adopted and not view.state.restore.running else []
-    if not strangers:
+    """Require that an adopted cluster has no unknown member of etcd. People may have joined one with kubeadm."""
+    if not view.state.adopted or view.state.restore.running:
         return None
-    name = strangers[0].name or strangers[0].id
-    remedy = f"add it to spec.hosts or, if its host is gone, run `etcdctl member remove {strangers[0].id}`"
+    unknown = members_without_host(view)
+    if not unknown:
+        return None
+    member = unknown[0]
+    name = member.name or member.id
+    remedy = f"add it to spec.hosts or, if its host is gone, run `etcdctl member remove {member.id}`"
     return Obstacle(f"etcd's member {name} is not in spec.hosts, and would go on with the old data", remedy)
 
 
 def _every_member_answers(view: ClusterView, request: str) -> Obstacle | None:
-    silent = [h for h in members(view) if h.facts is None or out_of_reach(h)]
-    if not silent:
+    """Require that every host which may run etcd is reachable, so that its member can be stopped."""
+    unreachable = [host for host in members(view) if host.facts is None or out_of_reach(host)]
+    if not unreachable:
         return None
-    why = f"{silent[0].name} does not answer, and its etcd might go on with the old data"
-    if acknowledged(view, silent[0]):
-        why = f"{silent[0].name} is acknowledged as lost but still in spec.hosts: it would come back with the old data"
-    return Obstacle(why, _restore_without(view, silent, request))
+    first = unreachable[0]
+    if acknowledged(view, first):
+        why = f"{first.name} is acknowledged as lost but still in spec.hosts: it would come back with the old data"
+    else:
+        why = f"{first.name} does not answer, and its etcd might go on with the old data"
+    return Obstacle(why, _remedy_with_new_request(view, unreachable, request))
 
 
 def _lost_hosts_are_lost(view: ClusterView, _request: str) -> Obstacle | None:
-    """A request that waits because hosts are lost must not fire when they return: the cluster then needs no restore."""
+    """Require, for a request that was refused before, that no host which was acknowledged as lost is back.
+
+    A request that waits because hosts are lost must not fire when they return: the cluster then needs no restore.
+    """
     if refusal_of(view.state, view.annotations, RESTORE_ANNOTATION) is None:
         return None
-    back = next((h.name for h in members(view) if acknowledged(view, h)), "")
-    return Obstacle(f"{back} was acknowledged as lost, and answers again") if back else None
+    for host in members(view):
+        if acknowledged(view, host):
+            return Obstacle(f"{host.name} was acknowledged as lost, and answers again")
+    return None
 
 
 def _snapshot_exists(view: ClusterView, request: str) -> Obstacle | None:
+    """Require that the snapshot is on a host that has joined the cluster and stays."""
     host = source_of(view, request)
     if host is None or snapshot_of(view, request) is None or not view.joined(host):
         return Obstacle("there is no such snapshot")
-    return Obstacle(f"{host.name} leaves the cluster, so that its snapshots cannot be used") if host.leaving else None
+    if host.leaving:
+        return Obstacle(f"{host.name} leaves the cluster, so that its snapshots cannot be used")
+    return None
 
 
 def _snapshot_is_readable(view: ClusterView, request: str) -> Obstacle | None:
+    """Require that the snapshot is not of a newer Kubernetes than the control plane."""
     snapshot = snapshot_of(view, request)
     if snapshot is None or is_readable(view, snapshot):
         return None
-    return Obstacle(f"the snapshot is of {snapshot.version}, which the control plane of {_version(view)} cannot read")
+    version = _version_after_restore(view)
+    return Obstacle(f"the snapshot is of {snapshot.version}, which the control plane of {version} cannot read")
 
 
 def _version_can_return(view: ClusterView, request: str) -> Obstacle | None:
-    record, earlier = view.state.restore, earlier_version(view, request)
-    if _returning(view) and not earlier:
-        return Obstacle(f"the control plane is returning to {record.version}, and the snapshot is from another version")
-    why_not = reason_not_to_return(view, earlier) if earlier else ""
-    return Obstacle(why_not) if why_not else None
+    """Require that a return to an earlier version is possible, and that the snapshot fits a return that has begun."""
+    earlier = earlier_version(view, request)
+    if earlier is not None:
+        why_not = reason_not_to_return(view, earlier)
+        return Obstacle(why_not) if why_not else None
+    if _is_returning(view):
+        version = view.state.restore.version
+        return Obstacle(f"the control plane is returning to {version}, and the snapshot is from another version")
+    return None
 
 
-def _returning(view: ClusterView) -> bool:
-    """True while a restore takes the control plane back to an earlier version."""
+def _is_returning(view: ClusterView) -> bool:
+    """Return whether a running restore takes the control plane back to an earlier version."""
     return view.state.restore.running and bool(view.state.restore.version)
 
 
-def _version(view: ClusterView) -> str:
-    """The newest Kubernetes version that a control-plane host will run after a restore."""
-    if _returning(view):
+def _version_after_restore(view: ClusterView) -> str:
+    """Return the newest Kubernetes version that a control-plane host will run after a restore."""
+    if _is_returning(view):
         return view.state.restore.version
-    staying = (h for h in members(view) if h.facts is not None and not h.leaving)
+    staying = (host for host in members(view) if host.facts is not None and not host.leaving)
     return max(map(view.version_of, staying), key=version_numbers, default=view.running_version)
 
 
 def is_readable(view: ClusterView, snapshot: Snapshot) -> bool:
-    """False if a newer Kubernetes has written to the snapshot."""
-    return version_numbers(snapshot.version) <= version_numbers(_version(view))
+    """Return whether the control plane can read the snapshot. It cannot if a newer Kubernetes has written to it."""
+    return version_numbers(snapshot.version) <= version_numbers(_version_after_restore(view))
 
 
-def earlier_version(view: ClusterView, request: str) -> str:
-    """The version to which the control plane returns with this snapshot, because the spec asks for it too.
+def earlier_version(view: ClusterView, request: str) -> str | None:
+    """Return the earlier version to which this restore takes the control plane, or None if it keeps its version.
 
-    Empty if it keeps its version.
+    The control plane returns only if the spec asks for the version of the snapshot.
     """
-    version = view.version if view.updates.ahead else ""
-    if view.state.restore.running:  # the static pods are aside, so that no host can tell
-        version = view.state.restore.version
+    wanted = view.version if view.updates.ahead else ""
+    if view.state.restore.running:  # the static pods are moved aside, so that no host can tell its version
+        wanted = view.state.restore.version
     snapshot = snapshot_of(view, request)
-    return version if snapshot is not None and snapshot.version == version else ""
+    if not wanted or snapshot is None:
+        return None
+    return wanted if snapshot.version == wanted else None
 
 
-def newer_kubelet(view: ClusterView) -> str:
-    """A kubelet may not be newer than its API server, so all of them return first. Without an API server, none can."""
+def reason_to_await_kubelets(view: ClusterView) -> Wait | None:
+    """Return the wait for the first kubelet whose minor version is newer than the spec's, if there is one.
+
+    A kubelet may not be newer than its API server, so all of them return first. Without an API server, none can.
+    """
     wanted = version_numbers(view.version)[:2]
-    newer = (name for name, node in view.cluster.nodes.items() if version_numbers(node.version)[:2] > wanted)
-    name = next(newer, "")
-    return waits.for_step(f"the kubelet on {name} to return to {view.version}", "rollout", name) if name else ""
+    for name, node in view.cluster.nodes.items():
+        if version_numbers(node.version)[:2] > wanted:
+            return waits.for_step(f"the kubelet on {name} to return to {view.version}", "rollout", name)
+    return None
 
 
 # --- problems that only a person can solve ----------------------------------------------------------------------------
 def lost_quorum(view: ClusterView, patience: float = LOST_AFTER) -> tuple[Problem, ...]:
-    """The problem of a cluster whose API is down because half of its control-plane hosts or more are lost."""
-    total, lost = len(control_plane_on_record(view)), _lost(view, patience)
-    # The member of a host that leaves may be removed already.
-    former = [h for h in control_plane_on_record(view) if h.leaving and h not in lost and h.etcd_down_for >= LOST_AFTER]
-    if view.cluster.reachable or not lost or 2 * (len(lost) + len(former)) < total:
+    """Return a problem if the API is down because half of the control-plane hosts or more are lost.
+
+    `patience` is the number of seconds after which an unreachable host counts as lost.
+    """
+    control_plane = control_plane_on_record(view)
+    total = len(control_plane)
+    lost = _lost_hosts(view, patience)
+    if view.cluster.reachable or not lost:
         return ()
-    names = ", ".join(h.name for h in lost)
+    # The member of a host that leaves may be removed already.
+    leaving = [host for host in control_plane if host.leaving and host not in lost]
+    removed = [host for host in leaving if host.etcd_down_for >= LOST_AFTER]
+    if 2 * (len(lost) + len(removed)) < total:
+        return ()
+    names = ", ".join(host.name for host in lost)
     text = f"etcd has lost its quorum: {len(lost)} of {total} control-plane hosts do not answer ({names})"
-    survivor = _survivor(view)
-    runs = survivor is not None and survivor.facts is not None and survivor.facts.etcd is not None
-    # A member that still runs has later data than any of its snapshots.
-    remedy = _restore_without(view, lost, f"{survivor.name}/{OWN_DATA}") if survivor and runs else _restore_another(view, lost)
+    survivor = _best_survivor(view)
+    if survivor is not None and _runs_etcd(survivor):
+        # A member that still runs has later data than any of its snapshots.
+        remedy = _remedy_with_new_request(view, lost, f"{survivor.name}/{OWN_DATA}")
+    else:
+        remedy = _remedy_with_other_snapshot(view, lost)
     return (Problem(Reason.ETCD_UNHEALTHY, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
 def second_cluster(view: ClusterView) -> tuple[Problem, ...]:
-    """The problem of control-plane hosts that serve other data than the rest. Those that leave are cleaned anyway."""
-    names = ", ".join(h.name for h in view.control_plane if h.name in foreign_members(view) and view.joined(h))
+    """Return a problem if some control-plane hosts run another etcd cluster than the rest.
+
+    Hosts that leave do not count, because they are cleaned anyway.
+    """
+    foreign = (host for host in view.control_plane if host.name in foreign_members(view))
+    names = ", ".join(host.name for host in foreign if view.joined(host))
     if not names:
         return ()
     text = f"there are two etcd clusters: the one on {names} has another cluster ID and other data than the rest"
@@ -188,84 +235,111 @@ def second_cluster(view: ClusterView) -> tuple[Problem, ...]:
 
 
 def lost_in_restore(view: ClusterView) -> tuple[Problem, ...]:
-    """The problem of a running restore that waits for lost hosts. If the snapshot is lost too, another takes its place."""
-    request, lost = view.state.restore.request, _lost(view)
+    """Return a problem if the running restore waits for lost hosts.
+
+    If the snapshot is lost with them, the remedy names another one.
+    """
+    request = view.state.restore.request
+    lost = _lost_hosts(view)
     source = source_of(view, request)
     if source is None or source in lost:
-        remedy = _restore_another(view, lost, parse_request(request)[1])
+        _, revision = parse_request(request)
+        remedy = _remedy_with_other_snapshot(view, lost, revision)
     else:
-        lost = [h for h in lost if h in members(view)]
-        remedy = _without(view, lost, request)
+        lost = [host for host in lost if host in members(view)]
+        remedy = _remedy_for_lost_hosts(view, lost, request)
     if not lost:
         return ()
     if can_abort(view):
         remedy = f"to start the control plane as it was, remove the annotation {RESTORE_ANNOTATION}; else {remedy}"
-    text = f"restoring etcd from {request}: no answer from {', '.join(h.name for h in lost)}"
+    text = f"restoring etcd from {request}: no answer from {', '.join(host.name for host in lost)}"
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
 def source_given_up(view: ClusterView, source: HostView) -> tuple[Problem, ...]:
-    """The problem of a restore whose new etcd stays down on a host that leaves. Nothing is repaired or renewed there."""
+    """Return a problem if the restored etcd stays down on a host that leaves. Nothing is repaired or renewed there."""
     if not source.leaving or out_of_reach(source) or source.etcd_down_for < LOST_AFTER:
         return ()
     request = view.state.restore.request
     text = f"restoring etcd from {request}: it does not run on {source.name}, which leaves the cluster"
-    other = _other_snapshot(view, parse_request(request)[1])
-    remedy = f"repair etcd on {source.name}"
-    if other:
-        value = unused_value(view.state, RESTORE_ANNOTATION, other)
-        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {RESTORE_ANNOTATION}={value}"
+    _, revision = parse_request(request)
+    other = _other_snapshot(view, revision)
+    if other is None:
+        remedy = f"repair etcd on {source.name}"
+    else:
+        annotation = f"{RESTORE_ANNOTATION}={unused_value(view.state, RESTORE_ANNOTATION, other)}"
+        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
         remedy = f"restore another snapshot: {command}"
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
-def _lost(view: ClusterView, patience: float = LOST_AFTER) -> list[HostView]:
-    """Control-plane hosts that have been out of reach for so long that they do not just reboot.
+def _lost_hosts(view: ClusterView, patience: float = LOST_AFTER) -> list[HostView]:
+    """Return the control-plane hosts that are unreachable for longer than a reboot, or are known to be gone."""
+    if all(host.facts is None for host in view.hosts.values()):
+        return []  # the operator's own network may be down
+    lost = []
+    for host in control_plane_on_record(view):
+        if not out_of_reach(host):
+            continue
+        if host.unreachable_for >= patience or replaced(host) or acknowledged(view, host):
+            lost.append(host)
+    return lost
 
-    None while no host at all answers: the operator's own network may be down.
+
+def _remedy_with_other_snapshot(view: ClusterView, lost: Iterable[HostView], revision: float = math.inf) -> str:
+    """Return the remedy that restores the best data left: a snapshot, else a member's own data, else a backup.
+
+    A snapshot up to `revision` is preferred.
     """
-    if all(h.facts is None for h in view.hosts.values()):
-        return []
-    silent = (h for h in control_plane_on_record(view) if out_of_reach(h))
-    return [h for h in silent if h.unreachable_for >= patience or replaced(h) or acknowledged(view, h)]
+    snapshot = _other_snapshot(view, revision)
+    if snapshot is not None:
+        return _remedy_with_new_request(view, lost, snapshot)
+    survivor = _best_survivor(view)
+    if survivor is not None:
+        return _remedy_with_new_request(view, lost, f"{survivor.name}/{OWN_DATA}")
+    command = "sealcluster recover BACKUP --identity FILE --rebuild"
+    return f"{BRING_BACK}, build the control plane again from a backup: {command}"
 
 
-def _restore_another(view: ClusterView, lost: Iterable[HostView], revision: float = math.inf) -> str:
-    """The remedy that restores the newest usable snapshot that is left, up to this revision if there is one."""
-    other = _other_snapshot(view, revision)
-    if not other and (survivor := _survivor(view)) is not None:
-        other = f"{survivor.name}/{OWN_DATA}"
-    if not other:
-        command = "sealcluster recover BACKUP --identity FILE --rebuild"
-        return f"{BRING_BACK}, build the control plane again from a backup: {command}"
-    return _restore_without(view, lost, other)
-
-
-def _survivor(view: ClusterView) -> HostView | None:
-    """The member whose data are most likely the latest: one that runs, and of those the one with the newest snapshot."""
+def _best_survivor(view: ClusterView) -> HostView | None:
+    """Return the member whose data are most likely the latest: one that runs, then the one with the newest snapshot."""
 
     def rank(host: HostView) -> tuple[bool, int]:
         assert host.facts is not None
-        return host.facts.etcd is not None, max((snapshot.revision for snapshot in host.facts.snapshots), default=0)
+        newest_revision = max((snapshot.revision for snapshot in host.facts.snapshots), default=0)
+        return _runs_etcd(host), newest_revision
 
-    answering = (h for h in members(view) if h.facts is not None and not out_of_reach(h) and not h.leaving)
-    return max((h for h in answering if h.name not in foreign_members(view)), key=rank, default=None)
+    reachable = (host for host in members(view) if host.facts is not None and not out_of_reach(host))
+    candidates = (host for host in reachable if not host.leaving and host.name not in foreign_members(view))
+    return max(candidates, key=rank, default=None)
 
 
-def _other_snapshot(view: ClusterView, revision: float) -> str:
-    hosts = (h for h in control_plane_on_record(view) if not h.leaving and not replaced(h))
-    snapshots = [(s.revision, h.name) for h in hosts if h.facts for s in h.facts.snapshots if is_readable(view, s)]
-    if not snapshots:
-        return ""
-    number, name = max((s for s in snapshots if s[0] <= (revision or math.inf)), default=min(snapshots))
+def _runs_etcd(host: HostView) -> bool:
+    return host.facts is not None and host.facts.etcd is not None
+
+
+def _other_snapshot(view: ClusterView, revision: float) -> str | None:
+    """Return the request for the newest usable snapshot up to this revision, else for the oldest usable one."""
+    usable: list[tuple[int, str]] = []
+    for host in control_plane_on_record(view):
+        if host.leaving or replaced(host) or host.facts is None:
+            continue
+        usable += [(snapshot.revision, host.name) for snapshot in host.facts.snapshots if is_readable(view, snapshot)]
+    if not usable:
+        return None
+    limit = revision or math.inf  # 0 stands for a member's own data, which are later than every snapshot
+    up_to_limit = [(number, name) for number, name in usable if number <= limit]
+    number, name = max(up_to_limit, default=min(usable))
     return f"{name}/{number}"
 
 
-def _restore_without(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
-    return _without(view, lost, unused_value(view.state, RESTORE_ANNOTATION, request))
+def _remedy_with_new_request(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
+    """Return `_remedy_for_lost_hosts` with a spelling of the request that was not served yet."""
+    return _remedy_for_lost_hosts(view, lost, unused_value(view.state, RESTORE_ANNOTATION, request))
 
 
-def _without(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
+def _remedy_for_lost_hosts(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
+    """Return the remedy that acknowledges these hosts as lost and restores etcd without them."""
     command = f"{acknowledge(view, *lost)} {RESTORE_ANNOTATION}={request}"
     host, revision = parse_request(request)
     what = "a snapshot" if revision else f"etcd from the data of {host}, which lack any writes that it had not applied"

@@ -1,6 +1,7 @@
-"""What a command leaves on the control-plane hosts, because nothing runs after it: a timer for snapshots, and a copy of the records.
+"""Decide which control-plane hosts need safeguards: a timer for snapshots, and a copy of the records.
 
-An operator inside the cluster keeps the copy up to date, because its own records cannot be read while the cluster is down.
+A command leaves them on the hosts, because nothing runs after it. An operator inside the cluster keeps the copy up to
+date, because its own records cannot be read while the cluster is down.
 """
 
 from __future__ import annotations
@@ -19,61 +20,73 @@ SAFEGUARDS_JOB = "safeguards"
 REMOVAL = Job(SAFEGUARDS_JOB, digest("no safeguards"), SetSafeguards(), timeout=60)
 
 
-def must_remove(view: ClusterView, host: HostView) -> bool:
-    """True if the host has safeguards although an operator manages the cluster. That takes the snapshots itself."""
-    if not view.by_operator or view.inside or view.hold is not None or host.facts is None:
+def must_remove_safeguards(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has safeguards although an operator outside the cluster takes the snapshots now."""
+    has_outside_operator = view.by_operator and not view.inside
+    if not has_outside_operator or view.hold is not None or host.facts is None:
         return False
     return SAFEGUARDS_JOB in host.facts.journal and not host.done(SAFEGUARDS_JOB, REMOVAL.digest)
 
 
-def lacking(view: ClusterView) -> list[HostView]:
-    """Returns the hosts whose safeguards are missing or out of date, and that can take new ones now."""
+def hosts_needing_safeguards(view: ClusterView) -> list[HostView]:
+    """Return the hosts whose safeguards are missing or out of date, and that can take new ones now."""
     state = view.state
-    trusted = view.hold is None and not state.from_backup and view.pki is not None
-    running = view.initialized and not view.deleting and not state.restore.running
-    wanted = view.inside or (state.safeguards and not view.by_operator)
-    if not (wanted and trusted and running):
+    records_are_trusted = view.hold is None and not state.from_backup and view.pki is not None
+    cluster_runs = view.initialized and not view.deleting and not state.restore.running
+    command_leaves_them = state.safeguards and not view.by_operator
+    are_wanted = view.inside or command_leaves_them
+    if not (are_wanted and records_are_trusted and cluster_runs):
         return []
-    return [host for host in _guarded(view) if ours(view, host) and not _is_busy(host) and not _is_current(view, host)]
+    staying = (host for host in view.joined_control_plane if not host.leaving and ours(view, host))
+    return [host for host in staying if not _runs_other_job(host) and not _has_current_safeguards(view, host)]
 
 
 def safeguards_job(view: ClusterView, host: HostView) -> Job:
-    """Returns the job that brings the host's safeguards up to date."""
+    """Return the job that brings the host's safeguards up to date."""
     metadata = {"name": view.name, "labels": dict(view.labels)}
-    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": view.state.accepted or view.spec.dump()}
+    spec = view.state.accepted or view.spec.dump()
+    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": spec}
     records = RecordsCopy(cluster, view.state, view.registry_password).dumps()
-    schedule = _schedule(view, host) if _has_timer(view) else None
+    schedule = _schedule(view, host) if _needs_timer(view) else None
     return Job(SAFEGUARDS_JOB, digest(records, repr(schedule)), SetSafeguards(records, schedule), timeout=60)
 
 
-def _has_timer(view: ClusterView) -> bool:
+def _needs_timer(view: ClusterView) -> bool:
+    """Return whether the hosts must take snapshots by themselves."""
     return not view.spec.paused and not view.by_operator
 
 
-def _guarded(view: ClusterView) -> list[HostView]:
-    return [host for host in view.joined_control_plane if not host.leaving]
+def _runs_other_job(host: HostView) -> bool:
+    """Return whether the host runs a job that neither takes a snapshot nor sets the safeguards."""
+    if host.facts is None:
+        return False
+    own_steps = {SAFEGUARDS_JOB, *SNAPSHOT_JOBS}
+    return any(job.state == "running" and job.step not in own_steps for job in host.facts.jobs.values())
 
 
-def _is_busy(host: HostView) -> bool:
-    jobs = host.facts.jobs.values() if host.facts is not None else ()
-    return any(job.state == "running" and job.step not in {SAFEGUARDS_JOB, *SNAPSHOT_JOBS} for job in jobs)
-
-
-def _is_current(view: ClusterView, host: HostView) -> bool:
-    ticking = host.facts is not None and host.facts.units.get(SNAPSHOT_TIMER) == "active"
-    return host.done(SAFEGUARDS_JOB, safeguards_job(view, host).digest) and ticking == _has_timer(view)
+def _has_current_safeguards(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has the present safeguards, and its timer is active exactly if it should be."""
+    if not host.done(SAFEGUARDS_JOB, safeguards_job(view, host).digest):
+        return False
+    timer_is_active = host.facts is not None and host.facts.units.get(SNAPSHOT_TIMER) == "active"
+    return timer_is_active == _needs_timer(view)
 
 
 def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
-    settings, names = view.spec.etcd.snapshots, [h.name for h in view.control_plane]
+    """Return the schedule of the host's timer. Each host has its own offset, so that they take turns."""
+    settings = view.spec.etcd.snapshots
     interval = int(duration(settings.interval).total_seconds())
     tick = 600 if interval >= 3600 else 60
+    names = [other.name for other in view.control_plane]
+    offset = 0
+    if host.name in names:
+        offset = tick * names.index(host.name) // len(names)
     return SnapshotSchedule(
         cluster_id=view.state.cluster_id,
         manager=view.state.current_generation.manager,
         interval=interval,
         tick=tick,
-        offset=tick * names.index(host.name) // len(names) if host.name in names else 0,
+        offset=offset,
         version=newest_version(view),
         keep=settings.keep,
         spared=spared(view, host),

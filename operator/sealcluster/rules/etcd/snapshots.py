@@ -1,4 +1,4 @@
-"""When a control-plane host needs a snapshot of etcd."""
+"""Decide when a control-plane host needs a snapshot of etcd, and which of its snapshots must stay."""
 
 from __future__ import annotations
 
@@ -28,142 +28,211 @@ KEYS_JOB = "etcd-snapshot-keys"
 TIMER_JOB = "etcd-snapshot-timer"
 """Journal step of a snapshot that the host's timer takes."""
 SNAPSHOT_JOBS = frozenset({SCHEDULED_JOB, REQUESTED_JOB, BEFORE_UPDATE_JOB, KEYS_JOB, TIMER_JOB})
-QUIET = 240.0
+STARTUP_DELAY = 240.0
 """Seconds after an operator has started in which it takes no scheduled snapshot. A short command never takes one."""
-FIRST = 3600.0
+FIRST_SNAPSHOT_WITHIN = 3600.0
 """Seconds after its join at which a host takes its first snapshot at the latest, unless the interval is shorter."""
 DAY = 86400.0
-WAY_BACK = 7 * DAY
+ROLLBACK_PERIOD = 7 * DAY
 """Seconds after the end of an upgrade for which the snapshots from before it stay."""
 
 
-def healthy(host: HostView) -> bool:
-    """True if the etcd member on this host answers and is healthy."""
+def has_healthy_member(host: HostView) -> bool:
+    """Return whether the etcd member on this host answers and is healthy."""
     return host.facts is not None and host.facts.etcd is not None and host.facts.etcd.healthy
 
 
-def why_due(view: ClusterView, host: HostView) -> str:
-    """Why this host needs a snapshot now; empty: it needs none."""
+def has_failed_snapshot(view: ClusterView, host: HostView) -> bool:
+    """Return whether the last attempt of the action `TAKE` on this host has failed."""
+    return action_key(ETCD_SNAPSHOTS, host.name, TAKE) in view.failures
+
+
+def reason_for_snapshot(view: ClusterView, host: HostView) -> str | None:
+    """Return why this host needs a snapshot now, or None if it needs none."""
     if host.facts is None:
-        return ""
+        return None
     if any(job.state == "running" for step, job in host.facts.jobs.items() if step in SNAPSHOT_JOBS):
         return "it is being taken"
     if open_request(view, host):
         return "it was requested"
     if before_update(view, host):
         return "the host is about to be updated"
-    if after_new_keys(view, host):
+    if keys_awaiting_snapshot(view, host):
         return "a backup must follow the change of the keys"
-    if _lacks_first(view, host):
+    if _lacks_first_snapshot(view, host):
         return "there is none"
+    return _reason_by_schedule(view, host)
+
+
+def _reason_by_schedule(view: ClusterView, host: HostView) -> str | None:
+    """Return why `spec.etcd.snapshots.interval` asks for a snapshot of this host now, or None if it does not."""
+    assert host.facts is not None
     interval = duration(view.spec.etcd.snapshots.interval).total_seconds()
-    if view.observed_for < min(interval, QUIET):
-        return ""
+    if view.observed_for < min(interval, STARTUP_DELAY):
+        return None
     if not host.facts.snapshots:
-        return "there is none" if _member_for(view, host) >= min(interval, FIRST) else ""
+        is_due = _seconds_since_join(view, host) >= min(interval, FIRST_SNAPSHOT_WITHIN)
+        return "there is none" if is_due else None
     age = view.clock_of(host) - host.facts.snapshots[0].time
-    return "" if -MAX_SKEW <= age < interval else "the newest one is old"  # a time in the future comes from a clock that was wrong
+    is_recent = -MAX_SKEW <= age < interval  # a time in the future comes from a clock that was wrong
+    return None if is_recent else "the newest one is old"
 
 
-def _lacks_first(view: ClusterView, host: HostView) -> bool:
-    """True if the host has no snapshot although the cluster is complete."""
-    if not view.state.safeguards or host.facts is None or host.facts.snapshots or not view.healthy:
+def _lacks_first_snapshot(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has no snapshot although the cluster is healthy and its applications are installed."""
+    if not view.state.safeguards:
+        return False
+    if host.facts is None or host.facts.snapshots:
+        return False
+    if not view.healthy:
         return False
     results = (view.state.guests.get(image.name) for image in view.applications)
     return all(result is not None and result.rc == 0 for result in results)
 
 
 def without_snapshot(view: ClusterView) -> list[str]:
-    """Returns the names of the hosts that should have their first snapshot by now."""
-    return [host.name for host in view.joined_control_plane if not host.leaving and _lacks_first(view, host)]
+    """Return the names of the hosts that should have their first snapshot by now, and have none."""
+    return [host.name for host in view.joined_control_plane if not host.leaving and _lacks_first_snapshot(view, host)]
 
 
 def ready_waits_for(view: ClusterView, host: HostView) -> bool:
-    """True if Ready waits for this host's first snapshot. It does so for one attempt: a cluster also works without."""
-    if host.facts is None or not _lacks_first(view, host) or not healthy(host) or view.hold is not None or host.maintenance:
+    """Return whether the condition Ready waits for this host's first snapshot.
+
+    It waits for one attempt only, because a cluster also works without a snapshot.
+    """
+    if host.facts is None or not _lacks_first_snapshot(view, host):
         return False
-    first, later = (action_key(ETCD_SNAPSHOTS, host.name, kind) for kind in (TAKE_FIRST, TAKE))
-    if first in view.failures or later in view.failures or later in view.running_keys:
+    can_take_one = has_healthy_member(host) and view.hold is None and not host.maintenance
+    if not can_take_one:
         return False
-    entries = (host.facts.journal.get(step) for step in SNAPSHOT_JOBS)
-    return all(entry is None or entry.state == "started" for entry in entries)
+    if action_key(ETCD_SNAPSHOTS, host.name, TAKE_FIRST) in view.failures or has_failed_snapshot(view, host):
+        return False
+    if action_key(ETCD_SNAPSHOTS, host.name, TAKE) in view.running_keys:
+        return False
+    attempts = (host.facts.journal.get(step) for step in SNAPSHOT_JOBS)
+    return all(attempt is None or attempt.state == "started" for attempt in attempts)
 
 
 def timer_failed(host: HostView) -> bool:
-    """True if the last attempt of the host's timer has failed, and no snapshot was taken since."""
-    entry = host.facts.journal.get(TIMER_JOB) if host.facts is not None else None
-    if host.facts is None or entry is None or entry.state != "failed":
+    """Return whether the last attempt of the host's timer has failed, and no snapshot was taken since."""
+    if host.facts is None:
+        return False
+    attempt = host.facts.journal.get(TIMER_JOB)
+    if attempt is None or attempt.state != "failed":
         return False
     return not any(host.done(step) and host.facts.after(step, TIMER_JOB) for step in SNAPSHOT_JOBS)
 
 
 def newest_version(view: ClusterView) -> str:
-    """The newest Kubernetes version that has written to etcd. Only a control plane of this version or a newer one can read everything."""
-    hosts = (h for h in view.joined_control_plane if h.facts is not None)
-    return max([view.running_version, *map(view.version_of, hosts)], key=version_numbers)
+    """Return the newest Kubernetes version that has written to etcd.
+
+    Only a control plane of this version or a newer one can read everything.
+    """
+    reachable = (host for host in view.joined_control_plane if host.facts is not None)
+    return max([view.running_version, *map(view.version_of, reachable)], key=version_numbers)
 
 
 def spared(view: ClusterView, host: HostView) -> tuple[int, ...]:
-    """The newest snapshot from before each upgrade of the last days: the control plane can return to it."""
+    """Return the numbers of the host's snapshots that must stay, so that the control plane can return to them.
+
+    During an update, and for ROLLBACK_PERIOD after an upgrade, these are the newest one of each other version.
+    """
     assert host.facts is not None
-    upgrades = ((h, h.facts.journal.get(UPGRADE_JOB)) for h in view.joined_control_plane if h.facts is not None)
-    recent = any(entry and view.clock_of(h) - entry.time < WAY_BACK for h, entry in upgrades)
-    if not (view.updates.outdated or view.updates.ahead or recent):
+    is_updating = view.updates.outdated or view.updates.ahead
+    if not is_updating and not _was_upgraded_recently(view):
         return ()
-    newest = {s.version: s.number for s in reversed(host.facts.snapshots) if s.version != newest_version(view)}
-    return tuple(sorted(newest.values()))
+    newest_by_version: dict[str, int] = {}
+    for snapshot in host.facts.snapshots:  # the newest comes first
+        if snapshot.version != newest_version(view):
+            newest_by_version.setdefault(snapshot.version, snapshot.number)
+    return tuple(sorted(newest_by_version.values()))
+
+
+def _was_upgraded_recently(view: ClusterView) -> bool:
+    """Return whether a control-plane host was upgraded within ROLLBACK_PERIOD."""
+    for host in view.joined_control_plane:
+        if host.facts is None:
+            continue
+        upgrade = host.facts.journal.get(UPGRADE_JOB)
+        if upgrade is not None and view.clock_of(host) - upgrade.time < ROLLBACK_PERIOD:
+            return True
+    return False
 
 
 def spared_until(view: ClusterView, host: HostView) -> int:
-    """When these snapshots need not stay any more, by the host's clock; 0 while an update is not finished."""
+    """Return the time on the host's clock until which its spared snapshots stay; 0 while an update is unfinished."""
     upgrade = host.facts.journal.get(UPGRADE_JOB) if host.facts is not None else None
     if upgrade is None or view.updates.outdated or view.updates.ahead:
         return 0
-    return int(upgrade.time + WAY_BACK)
+    return int(upgrade.time + ROLLBACK_PERIOD)
 
 
-def _member_for(view: ClusterView, host: HostView) -> float:
-    """Seconds since the host joined, by its own clock. If that clock was set back, the time of observation counts."""
-    journal = host.facts.journal if host.facts is not None else {}
-    joined = journal.get(JOIN_JOB) or journal.get(INIT_JOB)
-    age = view.clock_of(host) - joined.time if joined is not None else 0.0
-    return age if age >= 0 else view.observed_for
+def _seconds_since_join(view: ClusterView, host: HostView) -> float:
+    """Return the seconds since the host joined, by its own clock."""
+    if host.facts is None:
+        return 0.0
+    join = host.facts.journal.get(JOIN_JOB) or host.facts.journal.get(INIT_JOB)
+    if join is None:
+        return 0.0
+    age = view.clock_of(host) - join.time
+    if age < 0:  # the clock was set back
+        return view.observed_for
+    return age
 
 
-def open_request(view: ClusterView, host: HostView) -> str:
-    """Digest of a request that this host has not served yet; empty: none."""
+def open_request(view: ClusterView, host: HostView) -> str | None:
+    """Return the digest of the request for a snapshot that this host has not served yet, if there is one."""
     request = view.annotations.get(SNAPSHOT_ANNOTATION, "")
+    if not request:
+        return None
     # The journal has only the last request. Two managers with different ones would take snapshots in turn for ever.
-    goes_on = request == view.state.snapshot_request and view.hold is None
-    if not request or (not goes_on and is_served(view.state, SNAPSHOT_ANNOTATION, request)):
-        return ""
-    return "" if host.done(REQUESTED_JOB, digest(request)) else digest(request)
+    is_current = request == view.state.snapshot_request and view.hold is None
+    if not is_current and is_served(view.state, SNAPSHOT_ANNOTATION, request):
+        return None
+    request_digest = digest(request)
+    return None if host.done(REQUESTED_JOB, request_digest) else request_digest
 
 
-def unsaved_keys(view: ClusterView) -> str:
-    """Digest of the cluster's keys if they have changed since the last backup; else empty."""
+def unsaved_keys(view: ClusterView) -> str | None:
+    """Return the digest of the cluster's keys if they have changed since the last backup."""
     if view.spec.etcd.backup is None or view.hold is not None or not view.state.backed_up_keys:
-        return ""
+        return None
+    if view.pki is None:
+        return None
     keys = keys_digest(view.pki)
-    return "" if keys == view.state.backed_up_keys else keys
+    return None if keys == view.state.backed_up_keys else keys
 
 
-def after_new_keys(view: ClusterView, host: HostView) -> str:
-    """`unsaved_keys` if this host takes the snapshot for their backup. One is enough; the others keep older ones."""
+def keys_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
+    """Return the digest of the changed keys if it is this host's turn to take the snapshot for their backup.
+
+    One snapshot is enough, and the other hosts keep their older ones.
+    """
     keys = unsaved_keys(view)
-    hosts = [h for h in view.joined_control_plane if not h.leaving] if keys else []
-    able = [h for h in hosts if healthy(h) and not h.maintenance]
-    able.sort(key=lambda h: action_key(ETCD_SNAPSHOTS, h.name, TAKE) in view.failures)
-    failed = action_key(ETCD_SNAPSHOTS, host.name, TAKE) in view.failures  # it stays due, or its failure is forgotten
-    turn = bool(able) and (able[0].name == host.name or failed)
-    return keys if turn and not any(h.done(KEYS_JOB, keys) for h in hosts) else ""
+    if keys is None:
+        return None
+    staying = [other for other in view.joined_control_plane if not other.leaving]
+    candidates = [other for other in staying if has_healthy_member(other) and not other.maintenance]
+    if not candidates:
+        return None
+    chosen = min(candidates, key=lambda other: has_failed_snapshot(view, other))
+    # A host whose attempt has failed stays due. Otherwise its failure would be forgotten.
+    if chosen.name != host.name and not has_failed_snapshot(view, host):
+        return None
+    is_taken = any(other.done(KEYS_JOB, keys) for other in staying)
+    return None if is_taken else keys
 
 
-def before_update(view: ClusterView, host: HostView) -> str:
-    """Digest of the update that a control-plane host waits for and has no new snapshot for yet; empty: none."""
-    if not host.is_control_plane or host.name not in view.updates.outdated or host.facts is None or view.hold is not None:
-        return ""
-    update, entry = digest("before", view.updates.revision(host).digest), host.facts.journal.get(BEFORE_UPDATE_JOB)
-    if not host.done(BEFORE_UPDATE_JOB, update) or entry is None or not host.facts.after(BEFORE_UPDATE_JOB, RETURN_JOB):
+def before_update(view: ClusterView, host: HostView) -> str | None:
+    """Return the digest of a control-plane host's pending update if the host must take a snapshot before it."""
+    if not host.is_control_plane or host.name not in view.updates.outdated:
+        return None
+    if host.facts is None or view.hold is not None:
+        return None
+    update = digest("before", view.updates.revision(host).digest)
+    has_snapshot = host.done(BEFORE_UPDATE_JOB, update) and host.facts.after(BEFORE_UPDATE_JOB, RETURN_JOB)
+    if not has_snapshot:
         return update
-    return "" if view.clock_of(host) - entry.time < DAY else update  # an update may wait for days, for example for its window
+    # An update may wait for days, for example for its window.
+    age = view.clock_of(host) - host.facts.journal[BEFORE_UPDATE_JOB].time
+    return None if age < DAY else update
