@@ -1,9 +1,11 @@
-"""Adopt a running cluster that another tool has made: write the records that its creation would have written, and change nothing else.
+"""Adopt a running cluster that another tool has made, and later begin its conversion to a built-in image.
 
-The cluster counts as initialised last, so a crash at any point repeats the whole action. Hosts that people join later with kubeadm are adopted
-in the same way.
+The adoption writes the records that the cluster's creation would have written, and changes nothing else. The cluster
+counts as initialised last, so a crash at any point repeats the whole action. Hosts that people join later with
+kubeadm are adopted in the same way.
 
-Naming a built-in image begins the conversion. From then on all phases take part, and the rollout updates each foreign host like any other.
+Naming a built-in image begins the conversion. From then on all phases take part, and the rollout updates each foreign
+host like any other.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.conversion import prepare
 from sealcluster.render.foreign_cluster import with_edits
@@ -53,7 +56,7 @@ FINISH = ActionType("finish", "record its conversion", Stops.NOTHING)
 
 
 class Adopt(Phase):
-    """Takes the place of all phases that install something."""
+    """The phase that adopts a cluster. Until the conversion, it takes the place of all phases that install anything."""
 
     name = "adopt"
     title = "adopting the cluster"
@@ -63,186 +66,267 @@ class Adopt(Phase):
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """All hosts together, and later each new one by itself."""
+        """Plan one adoption of the cluster, then one for each host that joins later, and at last the conversion."""
         if not view.adopted:
-            return self._conversion(view)
+            return self._plan_conversion(view)
         if not view.initialized:
-            silent = next((waits.answer(h.name) for h in view.desired if h.facts is None), "")
-            return PhasePlan((Action(self.name, ADOPT, why="spec.adopt asks for it", waiting_for=silent),), total=len(view.desired))
-        actions = []
-        for host in (h for h in view.desired if h.facts is not None):
-            if view.spec.images and host.entry is None and view.node(host) is None:
-                continue  # it joins after the conversion
-            if host.entry is None or not (ours(view, host) and host.done(JOIN_JOB)):
-                waiting_for = "" if view.leader is not None else waits.for_health("an API server")
-                actions.append(Action(self.name, ADD, host.name, why="it is not on record", waiting_for=waiting_for))
-            elif host.entry != _entry(view, host):
-                actions.append(Action(self.name, UPDATE, host.name, why="how to reach it has changed"))
+            return self._plan_adoption(view)
+        actions = list(self._host_actions(view))
         done = len(view.desired) - len(actions)
         versions = {view.version_of(host) for host in view.joined_control_plane}
         if len(versions) == 1 and view.state.version not in versions:
             actions.append(Action(self.name, FOLLOW, why="somebody has upgraded the cluster", subject=versions.pop()))
         if view.spec.images and not actions:
-            actions.append(Action(self.name, CONVERT, why="spec.images names an image", waiting_for=_reason_not_to_convert(view)))
+            waiting_for = _reason_not_to_convert(view)
+            actions.append(Action(self.name, CONVERT, why="spec.images names an image", waiting_for=waiting_for))
         return PhasePlan(tuple(actions), tuple(self._problems(view)), done=done, total=len(view.desired))
 
-    def _conversion(self, view: ClusterView) -> PhasePlan:
-        """A preparation may restart the kubelet, whose pods are then unready for a moment. So the hosts take turns."""
+    def _plan_adoption(self, view: ClusterView) -> PhasePlan:
+        """Plan the adoption of all hosts in one action, which waits until they all answer."""
+        unreachable = [host.name for host in view.desired if host.facts is None]
+        waiting_for = waits.answer(unreachable[0]) if unreachable else None
+        action = Action(self.name, ADOPT, why="spec.adopt asks for it", waiting_for=waiting_for)
+        return PhasePlan((action,), total=len(view.desired))
+
+    def _host_actions(self, view: ClusterView) -> Iterator[Action]:
+        """Yield an action for each reachable host of an adopted cluster whose record is missing or outdated."""
+        for host in view.desired:
+            if host.facts is None:
+                continue
+            is_new_machine = host.entry is None and view.node(host) is None
+            if is_new_machine and view.spec.images:
+                continue  # it joins after the conversion
+            is_adopted = host.entry is not None and ours(view, host) and host.done(JOIN_JOB)
+            if not is_adopted:
+                waiting_for = _reason_to_await_api_server(view)
+                yield Action(self.name, ADD, host.name, why="it is not on record", waiting_for=waiting_for)
+            elif host.entry != _foreign_entry(view, host):
+                yield Action(self.name, UPDATE, host.name, why="how to reach it has changed")
+
+    def _plan_conversion(self, view: ClusterView) -> PhasePlan:
+        """Plan the preparation of each foreign host, and the record of its conversion once the rollout has updated it.
+
+        A preparation may restart the kubelet, whose pods are then unready for a moment. So the hosts take turns.
+        """
+        hosts = [host for host in view.desired if host.foreign and view.desired_images(host)]
+        queue = [host.name for host in hosts if self._is_being_prepared(view, host)]
         actions = []
-        hosts = [h for h in view.desired if h.foreign and view.desired_images(h)]
-        busy = [h.name for h in hosts if running_job(h, PREPARE_JOB) or self.key(h.name, PREPARE) in view.running_keys]
         for host in hosts:
             if needs_preparation(view, host):
                 waiting_for = reason_not_to_prepare(view, host)
-                if not waiting_for and host.name not in busy and not view.failing(host):
-                    waiting_for = (
-                        waits.for_step(f"{busy[0]} to be prepared", self.name, busy[0]) if len(busy) >= max_unavailable(view) else ""
-                    )
-                    busy.append(host.name)
-                actions.append(Action(self.name, PREPARE, host.name, why="it is foreign", waiting_for=waiting_for, job=PREPARE_JOB))
+                needs_a_turn = host.name not in queue and not view.failing(host)
+                if needs_a_turn and not waiting_for:
+                    if len(queue) >= max_unavailable(view):
+                        waiting_for = waits.for_step(f"{queue[0]} to be prepared", self.name, queue[0])
+                    queue.append(host.name)
+                why = "it is foreign"
+                actions.append(Action(self.name, PREPARE, host.name, why=why, waiting_for=waiting_for, job=PREPARE_JOB))
             elif host.done(INIT_SCRIPT):
                 actions.append(Action(self.name, FINISH, host.name, why="it runs the built-in image"))
         return PhasePlan(tuple(actions), total=len(actions))
 
+    def _is_being_prepared(self, view: ClusterView, host: HostView) -> bool:
+        """Return True while the preparation of a host runs, also as a job that an earlier operator has started."""
+        return bool(running_job(host, PREPARE_JOB)) or self.key(host.name, PREPARE) in view.running_keys
+
     def _problems(self, view: ClusterView) -> Iterator[Problem]:
+        """Yield the problems with the keys and certificate authorities of an adopted cluster."""
         for annotation in (ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION):
             if requested(view, annotation):
                 text = f"{annotation}: SealCluster does not replace the keys of an adopted cluster"
                 yield Problem(Reason.ADOPTION_REFUSED, text, phase=self.name, remedy="remove the annotation")
-        if view.pki is not None and replaced(view.pki):  # earlier releases have adopted such clusters
-            text = "the cluster's ca.crt has a chain, so SealCluster renews no certificates"
-            remedy = "renew them with kubeadm, or undo the adoption and follow what `sealcluster adopt` says"
-            yield Problem(Reason.ADOPTION_REFUSED, text, phase=self.name, remedy=remedy, terminal=False, housekeeping=True)
         if view.pki is None:
-            text, remedy = "the Secrets with the cluster's certificate authorities are missing", "restore them from a backup"
-            yield Problem(Reason.PKI_MISSING, text, phase=self.name, remedy=remedy, cluster=True)
+            text = "the Secrets with the cluster's certificate authorities are missing"
+            yield Problem(Reason.PKI_MISSING, text, phase=self.name, remedy="restore them from a backup", cluster=True)
+        elif replaced(view.pki):  # earlier releases have adopted such clusters
+            yield Problem(
+                Reason.ADOPTION_REFUSED,
+                "the cluster's ca.crt has a chain, so SealCluster renews no certificates",
+                phase=self.name,
+                remedy="renew them with kubeadm, or undo the adoption and follow what `sealcluster adopt` says",
+                terminal=False,
+                housekeeping=True,
+            )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Look first. Nothing is written anywhere if something stands in the way."""
+        """Carry out one step of the adoption or the conversion.
+
+        Hosts are inspected first, and nothing is written anywhere if something stands in the way.
+        """
         if action.type is UPDATE:
-            entry = _entry(view, view.hosts[action.host])
-            await context.executor.update_state(lambda state: state.with_host(entry) if entry.name in state.inventory else state)
+            entry = _foreign_entry(view, view.hosts[action.host])
+            await context.executor.update_state(lambda state: _with_updated_entry(state, entry))
         elif action.type is FOLLOW:
             await context.executor.update_state(lambda state: replace(state, version=action.subject))
         elif action.type is CONVERT:
-            await _convert(context, view)
+            await _begin_conversion(context, view)
         elif action.type is PREPARE:
             await prepare(context, view, view.hosts[action.host])
         elif action.type is FINISH:
-            await context.executor.update_state(lambda state: _converted(state, action.host))
+            await context.executor.update_state(lambda state: _with_converted_host(state, action.host))
         elif action.type is ADD:
-            assert view.leader is not None
-            host = view.hosts[action.host]
-            cluster = await _look(context, view, (view.leader, host))
-            _require_matching_nodes(cluster, (host,))
-            if error := refusal([check for check in cluster.checks() if check.host == host.name]):
-                raise error
-            await context.executor.update_state(lambda state: state.with_host(_entry(view, host)))
-            await _claim(context, view, host)
+            await _adopt_host(context, view, view.hosts[action.host])
         else:
-            await _adopt(context, view)
+            await _adopt_cluster(context, view)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """The first adoption changes all hosts."""
+        """Return the hosts to observe again. An action on the whole cluster, such as its adoption, concerns all."""
         return (action.host,) if action.host else view().hosts
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """What SealCluster has not installed keeps no adopted cluster from being Ready."""
+        """Return True for the conditions of what is not installed in an adopted cluster, so that it can be Ready."""
         if not view.adopted:
             return {}
-        kinds = (ConditionType.IMAGE_AVAILABLE, ConditionType.REGISTRY_AVAILABLE, ConditionType.ENDPOINT_REACHABLE)
-        return dict.fromkeys((*kinds, ConditionType.GUESTS_APPLIED), ConditionValue.true(message="not managed in an adopted cluster"))
+        unmanaged = (
+            ConditionType.IMAGE_AVAILABLE,
+            ConditionType.REGISTRY_AVAILABLE,
+            ConditionType.ENDPOINT_REACHABLE,
+            ConditionType.GUESTS_APPLIED,
+        )
+        return dict.fromkeys(unmanaged, ConditionValue.true(message="not managed in an adopted cluster"))
 
 
-async def _adopt(context: Context, view: ClusterView) -> None:
+async def _adopt_cluster(context: Context, view: ClusterView) -> None:
+    """Check the cluster, claim its hosts, store its authorities, take a snapshot, and record it as initialised."""
     executor = context.executor
-    cluster = await _look(context, view, (*view.control_plane, *view.workers))
-    _require_matching_nodes(cluster, view.desired if cluster.first.nodes else ())
+    cluster = await _inspect(context, view, (*view.control_plane, *view.workers))
+    if cluster.first.nodes:  # without Nodes, the checks below say what is wrong
+        _require_matching_nodes(cluster, view.desired)
     if error := refusal(cluster.checks()):
         raise error
-    _refuse_other_settings(view, cluster)
+    _require_matching_settings(view, cluster)
 
-    def listed(state: StateRecord) -> StateRecord:
+    def with_all_hosts(state: StateRecord) -> StateRecord:
         for host in view.desired:
-            state = state.with_host(_entry(view, host))
+            state = state.with_host(_foreign_entry(view, host))
         return replace(state, adopted=True, version=cluster.version, made_from=made_from(view.spec))
 
-    await executor.update_state(listed)
+    await executor.update_state(with_all_hosts)
     await asyncio.gather(*(_claim(context, view, host) for host in view.desired))
-    first, etcd = view.control_plane[0].name, cluster.first.facts.etcd
+
+    first = view.control_plane[0].name
+    etcd = cluster.first.facts.etcd
     assert etcd is not None
-    pki = _pki(await executor.read_files(first, OWN_FILES), digest(context.token(), context.token()))
+    key_files = await executor.read_files(first, OWN_FILES)
+    pki = _pki_of(key_files, registry_password=digest(context.token(), context.token()))
     context.certs.verify(pki)
     if view.pki is None:
         await executor.create_pki(pki)
     elif view.pki.ca != pki.ca:
         raise _refused("its records have the authorities of another cluster", "adopt the cluster under another name")
+
     snapshot = TakeSnapshot(cluster.version, view.spec.etcd.snapshots.keep)
-    await executor.run(first, Job(SCHEDULED_JOB, digest("snapshot after", 0), snapshot, 3600), reason=Reason.SNAPSHOT_FAILED)
-    await asyncio.gather(*(executor.refresh(host.name) for host in view.desired))  # or they would look released
+    job = Job(SCHEDULED_JOB, digest("snapshot after", 0), snapshot, timeout=3600)
+    await executor.run(first, job, reason=Reason.SNAPSHOT_FAILED)
+    await asyncio.gather(*(executor.refresh(host.name) for host in view.desired))  # or they would look unclaimed
     init = InitRecord(etcd_cluster_id=etcd.cluster_id, ca_hash=context.certs.ca_hash(pki))
     await executor.update_state(lambda state: replace(state, init=init, pki_created=True))
 
 
-def _entry(view: ClusterView, host: HostView) -> InventoryEntry:
-    """No image has set the host up, so none can clean it."""
+async def _adopt_host(context: Context, view: ClusterView, host: HostView) -> None:
+    """Check, record and claim a host that somebody has joined to the adopted cluster."""
+    assert view.leader is not None
+    cluster = await _inspect(context, view, (view.leader, host))
+    _require_matching_nodes(cluster, (host,))
+    own_checks = [check for check in cluster.checks() if check.host == host.name]
+    if error := refusal(own_checks):
+        raise error
+    await context.executor.update_state(lambda state: state.with_host(_foreign_entry(view, host)))
+    await _claim(context, view, host)
+
+
+def _foreign_entry(view: ClusterView, host: HostView) -> InventoryEntry:
+    """Return the inventory entry of an adopted host. No image has set the host up, so none can clean it."""
     entry = new_entry(view, host) if host.entry is None else current_entry(view, host)
     return replace(entry, foreign=True, clean=(), clean_env={})
 
 
-def _converted(state: StateRecord, name: str) -> StateRecord:
-    return state.with_host(replace(state.inventory[name], foreign=False)) if name in state.inventory else state
+def _with_updated_entry(state: StateRecord, entry: InventoryEntry) -> StateRecord:
+    """Return the record with this entry, unless its host has been removed meanwhile."""
+    if entry.name not in state.inventory:
+        return state
+    return state.with_host(entry)
 
 
-def _reason_not_to_convert(view: ClusterView) -> str:
-    hosts = [h for h in view.hosts.values() if h.entry is not None]
-    if away := next((h.name for h in hosts if h.facts is None or h.leaving), ""):
-        return waits.removal(away) if view.hosts[away].leaving else waits.answer(away)
-    if not all(view.desired_images(h) for h in hosts):
+def _with_converted_host(state: StateRecord, name: str) -> StateRecord:
+    """Return the record in which this host is no longer foreign, unless it has been removed meanwhile."""
+    if name not in state.inventory:
+        return state
+    return state.with_host(replace(state.inventory[name], foreign=False))
+
+
+def _reason_not_to_convert(view: ClusterView) -> Wait | None:
+    """Return what the conversion waits for, or None if it may begin."""
+    hosts = [host for host in view.hosts.values() if host.entry is not None]
+    for host in hosts:
+        if host.leaving:
+            return waits.removal(host.name)
+        if host.facts is None:
+            return waits.answer(host.name)
+    if not all(view.desired_images(host) for host in hosts):
         return waits.CLUSTER_IMAGES
-    if missing_approval(view, Adopt.name) or closed_window(view, Adopt.name):
-        return waits.for_person("its approval") if missing_approval(view, Adopt.name) else waits.for_time("a maintenance window")
-    return "" if view.leader is not None else waits.for_health("an API server")
+    if missing_approval(view, Adopt.name):
+        return waits.for_person("its approval")
+    if closed_window(view, Adopt.name):
+        return waits.for_time("a maintenance window")
+    return _reason_to_await_api_server(view)
 
 
-async def _convert(context: Context, view: ClusterView) -> None:
-    """Begin the conversion. Hosts are as they were until its record is written."""
-    has_begun = any(host.done(PREPARE_JOB) for host in view.desired)  # the records are older than the conversion
+def _reason_to_await_api_server(view: ClusterView) -> Wait | None:
+    """Return the wait for an API server, or None if a control-plane host can be asked."""
+    return waits.for_health("an API server") if view.leader is None else None
+
+
+async def _begin_conversion(context: Context, view: ClusterView) -> None:
+    """Record that the conversion has begun. The hosts stay as they were until then."""
+    # A host is prepared already if the records are older than the conversion.
+    has_begun = any(host.done(PREPARE_JOB) for host in view.desired)
     if not has_begun:
         await _store_edits(context, view)
-    await context.executor.update_state(lambda state: replace(state, converted=True, made_from={**state.made_from, **CONVERTED}))
+
+    def with_conversion_begun(state: StateRecord) -> StateRecord:
+        return replace(state, converted=True, made_from={**state.made_from, **CONVERTED})
+
+    await context.executor.update_state(with_conversion_begun)
 
 
 async def _store_edits(context: Context, view: ClusterView) -> None:
-    """Compare all hosts, then put the edits of the static pods into the stored configuration, by which kubeadm upgrades."""
+    """Check all hosts, then put the edits of their static pods into the configuration by which kubeadm upgrades."""
     assert view.leader is not None
-    others = [h for h in view.desired if h.entry is not None and h is not view.leader]
-    cluster = await _look(context, view, (view.leader, *others))
-    if error := refusal(cluster.checks(), "converting the cluster") or refusal(obstacles(view, cluster), "converting the cluster"):
+    others = [host for host in view.desired if host.entry is not None and host is not view.leader]
+    cluster = await _inspect(context, view, (view.leader, *others))
+    if error := refusal(cluster.checks(), "converting the cluster"):
+        raise error
+    if error := refusal(obstacles(view, cluster), "converting the cluster"):
         raise error
     endpoint = f"{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
-    stored = dump([{**with_edits(list(cluster.control_plane.values())), "controlPlaneEndpoint": endpoint}])
+    configuration = with_edits(list(cluster.control_plane.values()))
+    stored = dump([{**configuration, "controlPlaneEndpoint": endpoint}])
     await context.executor.workload.change_kubeadm_configuration(lambda _: stored)
 
 
-async def _look(context: Context, view: ClusterView, hosts: Sequence[HostView]) -> ForeignCluster:
-    """The first host must be of the control plane."""
+async def _inspect(context: Context, view: ClusterView, hosts: Sequence[HostView]) -> ForeignCluster:
+    """Inspect these hosts in parallel. The first must be a control-plane host, because it tells of the cluster."""
     inspections: list[HostInspection] = await asyncio.gather(*(context.executor.inspect(host.name) for host in hosts))
-    if inspections[0].error and view.initialized:
-        raise TransientError(f"asking the API on {hosts[0].name}: {inspections[0].error}", reason=Reason.CONTROL_PLANE_UNHEALTHY)
-    return ForeignCluster(
-        inspections[0], {h.name: inspection for h, inspection in zip(hosts, inspections, strict=True)}, view.now, view.state.cluster_id
-    )
+    first = inspections[0]
+    if first.error and view.initialized:
+        raise TransientError(f"asking the API on {hosts[0].name}: {first.error}", reason=Reason.CONTROL_PLANE_UNHEALTHY)
+    by_name = {host.name: inspection for host, inspection in zip(hosts, inspections, strict=True)}
+    return ForeignCluster(first, by_name, view.now, view.state.cluster_id)
 
 
 async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
-    """The journal of the host then says what that of a host which SealCluster has joined says."""
+    """Claim the host and mark it as joined, so that its journal reads like that of a host that we have joined."""
     op = Claim(view.state.cluster_id, host.name, adopted=True)
-    for step in (step for step in (CLAIM_JOB, JOIN_JOB) if not (ours(view, host) and host.done(step))):
-        await context.executor.run(host.name, Job(step, digest(op.cluster_id, host.name), op, 60), reason=Reason.HOST_CHANGE_FAILED)
+    for step in (CLAIM_JOB, JOIN_JOB):
+        if ours(view, host) and host.done(step):
+            continue
+        job = Job(step, digest(op.cluster_id, host.name), op, timeout=60)
+        await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
 
 def _require_matching_nodes(cluster: ForeignCluster, hosts: Sequence[HostView]) -> None:
+    """Raise TerminalError unless each host has a Node with the name, the role and the address that the spec says."""
     nodes = {node.name: node for node in cluster.first.nodes}
     for host in hosts:
         if host.name not in nodes:
@@ -251,32 +335,42 @@ def _require_matching_nodes(cluster: ForeignCluster, hosts: Sequence[HostView]) 
         if cluster.hosts[host.name].is_control_plane != host.is_control_plane:
             role = "worker" if host.is_control_plane else "control-plane"
             raise _refused(f"{host.name} has another role", f"set its roles in spec.hosts to [{role}]")
-        if host.node_ip != nodes[host.name].address:
-            raise _refused(f"the Node {host.name} has another address", f"set its nodeIP in spec.hosts to {nodes[host.name].address}")
+        address = nodes[host.name].address
+        if host.node_ip != address:
+            raise _refused(f"the Node {host.name} has another address", f"set its nodeIP in spec.hosts to {address}")
 
 
-def _refuse_other_settings(view: ClusterView, cluster: ForeignCluster) -> None:
-    """These fields cannot change later, and renewed certificates get their names from the spec."""
-    found, spec = cluster.settings(), view.spec
+def _require_matching_settings(view: ClusterView, cluster: ForeignCluster) -> None:
+    """Raise TerminalError unless the spec has the cluster's networks, its port and the names in its certificates.
+
+    Those fields cannot change later, and renewed certificates get their names from the spec.
+    """
+    spec = view.spec
+    found = cluster.settings()
     network = Network.model_validate(found.get("network", {}))
-    for path, wanted, given in (
+    pod_subnet = found.get("network", {}).get("podSubnet", spec.network.pod_subnet)  # kubeadm may not know it
+    port = found.get("endpoint", {}).get("port", 6443)
+    for path, in_cluster, in_spec in (
         ("network.serviceSubnet", network.service_subnet, spec.network.service_subnet),
-        ("network.podSubnet", found.get("network", {}).get("podSubnet", spec.network.pod_subnet), spec.network.pod_subnet),
+        ("network.podSubnet", pod_subnet, spec.network.pod_subnet),
         ("network.dnsDomain", network.dns_domain, spec.network.dns_domain),
-        ("endpoint.port", found.get("endpoint", {}).get("port", 6443), spec.endpoint.port),
+        ("endpoint.port", port, spec.endpoint.port),
     ):
-        if wanted != given:
-            raise _refused(f"spec.{path} is {given}, but the cluster has {wanted}", f"set it to {wanted}")
-    if lost := [name for name in found.get("certificates", {}).get("extraSANs", ()) if name not in spec.certificates.extra_sans]:
-        raise _refused(f"the API servers' certificates have the names {', '.join(lost)}", "add them to spec.certificates.extraSANs")
+        if in_cluster != in_spec:
+            raise _refused(f"spec.{path} is {in_spec}, but the cluster has {in_cluster}", f"set it to {in_cluster}")
+    extra_names = found.get("certificates", {}).get("extraSANs", ())
+    lost = [name for name in extra_names if name not in spec.certificates.extra_sans]
+    if lost:
+        why = f"the API servers' certificates have the names {', '.join(lost)}"
+        raise _refused(why, "add them to spec.certificates.extraSANs")
 
 
 def _refused(why: str, remedy: str) -> TerminalError:
     return TerminalError(f"adopting the cluster: {why}", reason=Reason.ADOPTION_REFUSED, remedy=remedy)
 
 
-def _pki(files: Mapping[str, str], password: str) -> PKI:
-    """`password`: of the registry that a conversion starts."""
+def _pki_of(files: Mapping[str, str], registry_password: str) -> PKI:
+    """Return the authorities and keys in a host's files. The password is for the registry that a conversion starts."""
     public, private = (files.get(path, "") for path in SERVICE_ACCOUNT_FILES)
-    pairs = {**{name: pair_in(files, stem) for name, stem in IN_USE.items()}, "sa": (public, private)}
-    return PKI(pairs["ca"], pairs["etcd"], pairs["proxy"], pairs["sa"], password)
+    authorities = {name: pair_in(files, stem) for name, stem in IN_USE.items()}
+    return PKI(authorities["ca"], authorities["etcd"], authorities["proxy"], (public, private), registry_password)

@@ -1,14 +1,16 @@
 """Repair drift on joined hosts: stopped units, missing static pods and changed files of ours.
 
-People edit and move the manifests of static pods, for example to restart one. So an edited manifest stays as it is, and a missing one is
-restored only after a while. etcd's manifest is never restored: that could start etcd in the middle of a restore.
+People edit and move the manifests of static pods, for example to restart one. So an edited manifest stays as it is,
+and a missing one is restored only after a while. etcd's manifest is never restored: that could start etcd in the
+middle of a restore.
 
 The phases for /etc/hosts, load balancers and certificates repair those by themselves.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from itertools import chain
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.conditions import ConditionValue
@@ -23,7 +25,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import (
     CONTROL_PLANE,
     COPIES,
-    PATIENCE,
+    GRACE_SECONDS,
     PORTS,
     REWRITE_JOB,
     changed_files,
@@ -42,64 +44,71 @@ REWRITE = ActionType("rewrite-files", "rewrite files", Stops.NOTHING)
 
 
 class DriftRepair(Phase):
-    """None of these repairs interrupts a workload, so hosts are repaired side by side."""
+    """The phase that repairs drift. None of its repairs interrupts a workload, so hosts are repaired in parallel."""
 
     name = "drift-repair"
     title = "repairing drift"
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """What is stopped, missing or changed on joined hosts."""
+        """Plan the repair of what is stopped, missing or changed on joined hosts that are not being updated."""
+        reachable = (host for host in view.desired if view.joined(host) and host.facts is not None)
+        hosts = [host for host in reachable if host.name not in view.updates.updating]
+        without_etcd = tuple(host.name for host in hosts if ETCD_MANIFEST in missing_manifests(view, host))
         actions: list[Action] = []
         problems: list[Problem] = []
-        joined = [h for h in view.desired if view.joined(h) and h.facts is not None and h.name not in view.updates.updating]
-        without_etcd = tuple(h.name for h in joined if ETCD_MANIFEST in missing_manifests(view, h))
-        for host in joined:
-            stopped, changed = stopped_units(view, host), changed_files(view, host)
-            missing = restorable_manifests(view, host)
-            problems += self._unrestorable(view, host)
-            if missing:
-                actions.append(self._restore(host, missing, without_etcd))
-            if working := working_edits(view, host):
-                actions.append(Action(self.name, KEEP, host.name, why=f"edited: {', '.join(name for name, _ in working)}"))
-            if stopped and not host.node_missing:  # a restarted kubelet would register a deleted Node with another pod network
-                actions.append(Action(self.name, START, host.name, why=f"stopped: {', '.join(stopped)}"))
-            if changed:
-                actions.append(Action(self.name, REWRITE, host.name, why=f"{len(changed)} changed"))
-        touched = {a.host for a in actions}
-        return PhasePlan(tuple(actions), tuple(problems), done=len(joined) - len(touched), total=len(joined))
+        for host in hosts:
+            actions += self._repairs(view, host, without_etcd)
+            problems += self._unrestorable_manifests(view, host)
+        under_repair = {action.host for action in actions}
+        return PhasePlan(tuple(actions), tuple(problems), done=len(hosts) - len(under_repair), total=len(hosts))
 
-    def _restore(self, host: HostView, missing: tuple[str, ...], without_etcd: tuple[str, ...]) -> Action:
-        """API servers must not start while somebody restores etcd, on whatever host."""
-        waiting_for = ""
+    def _repairs(self, view: ClusterView, host: HostView, without_etcd: tuple[str, ...]) -> Iterator[Action]:
+        """Yield the repairs of one host. `without_etcd` names the hosts on which etcd's manifest is missing."""
+        if missing := restorable_manifests(view, host):
+            yield self._restore_action(host, missing, without_etcd)
+        if edits := working_edits(view, host):
+            yield Action(self.name, KEEP, host.name, why=f"edited: {', '.join(name for name, _ in edits)}")
+        stopped = stopped_units(view, host)
+        # A restarted kubelet would register a deleted Node again, with another pod network.
+        if stopped and not host.node_missing:
+            yield Action(self.name, START, host.name, why=f"stopped: {', '.join(stopped)}")
+        if changed := changed_files(view, host):
+            yield Action(self.name, REWRITE, host.name, why=f"{len(changed)} changed")
+
+    def _restore_action(self, host: HostView, missing: tuple[str, ...], without_etcd: tuple[str, ...]) -> Action:
+        """Return the action that restores missing manifests.
+
+        It waits while any host lacks etcd's manifest, because API servers must not start while somebody restores etcd.
+        """
+        waiting_for = None
         if without_etcd:
             waiting_for = waits.for_person(f"etcd's manifest on {without_etcd[0]}", without_etcd[0])
-        elif any(host.unchanged_for.get(name, 0.0) < PATIENCE for name in missing):
-            waiting_for = waits.for_time(f"somebody to put them back, for {PATIENCE / 60:.0f} minutes")
+        elif any(_changed_recently(host, name) for name in missing):
+            waiting_for = waits.for_time(f"somebody to put them back, for {GRACE_SECONDS / 60:.0f} minutes")
         why = f"missing: {', '.join(missing)}"
         return Action(self.name, RESTORE, host.name, why=why, waiting_for=waiting_for, watch=(host.name, *without_etcd))
 
-    def _unrestorable(self, view: ClusterView, host: HostView) -> list[Problem]:
-        """Missing manifests that a person must restore: etcd's, and those without a copy."""
+    def _unrestorable_manifests(self, view: ClusterView, host: HostView) -> Iterator[Problem]:
+        """Yield a problem for each missing manifest that a person must restore: etcd's, and those without a copy."""
         assert host.facts is not None
-        problems = []
         for name in sorted(set(missing_manifests(view, host)) - set(restorable_manifests(view, host))):
             pod = host.facts.static_pods.get(name)
-            text = f"{host.name}: the static pod {MANIFESTS}/{name} is missing"
+            missing = f"{host.name}: the static pod {MANIFESTS}/{name} is missing"
             if pod is None:
+                text = f"{missing}, and the host has no copies of it"
                 remedy = "restore the file from a backup, or remove the host and add it again"
-                problems.append(Problem(Reason.DRIFT_FOUND, f"{text}, and the host has no copies of it", host.name, self.name, remedy))
+                yield Problem(Reason.DRIFT_FOUND, text, host.name, self.name, remedy)
                 continue
-            copy = f"{COPIES}/{name}" if pod.healthy == pod.written else f"{COPIES}/healthy/{name}"
-            remedy = f"once no restore of etcd is in progress, run on {host.name}: cp -p {copy} {MANIFESTS}/"
             if left_stopped(host):  # its data may be older than those of other hosts
                 remedy = "a restore of etcd that these records do not know has stopped it; ask for one again: sealcluster restore"
-            problems.append(
-                Problem(Reason.ETCD_UNHEALTHY, f"{text}, and SealCluster never starts etcd unasked", host.name, self.name, remedy)
-            )
-        return problems
+            else:
+                copy = f"{COPIES}/{name}" if pod.healthy == pod.written else f"{COPIES}/healthy/{name}"
+                remedy = f"once no restore of etcd is in progress, run on {host.name}: cp -p {copy} {MANIFESTS}/"
+            text = f"{missing}, and SealCluster never starts etcd unasked"
+            yield Problem(Reason.ETCD_UNHEALTHY, text, host.name, self.name, remedy)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One repair."""
+        """Run the job of one repair."""
         host = view.hosts[action.host]
         if action.type is START:
             units = stopped_units(view, host)
@@ -109,35 +118,47 @@ class DriftRepair(Phase):
             job = Job("restore-manifests", digest(*missing), RestoreManifests(missing), timeout=60)
         elif action.type is KEEP:
             edits = working_edits(view, host)
-            job = Job("keep-manifests", digest(*(part for edit in edits for part in edit)), KeepManifests(edits), timeout=60)
+            job = Job("keep-manifests", digest(*chain.from_iterable(edits)), KeepManifests(edits), timeout=60)
         else:
             files = changed_files(view, host)
             job = Job(REWRITE_JOB, files_digest(files), PutFiles(files), timeout=60)
         await context.executor.run(host.name, job, reason=Reason.DRIFT_FOUND)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """Whether anything differs from what we left."""
+        """Return the condition Drifted, whose message names the first few differences."""
         found = [str(difference) for difference in drift(view)]
-        more = f" (and {len(found) - 5} more)" if len(found) > 5 else ""
-        text = f"{'; '.join(found[:5])}{more}"
-        return {ConditionType.DRIFTED: ConditionValue.true(Reason.DRIFT_FOUND, text) if found else ConditionValue.false()}
+        if not found:
+            return {ConditionType.DRIFTED: ConditionValue.false()}
+        text = "; ".join(found[:5])
+        if len(found) > 5:
+            text += f" (and {len(found) - 5} more)"
+        return {ConditionType.DRIFTED: ConditionValue.true(Reason.DRIFT_FOUND, text)}
 
 
 def working_edits(view: ClusterView, host: HostView) -> tuple[tuple[str, str], ...]:
-    """(file name, digest) of manifests that differ from the copy to restore, have not changed for a while, and whose pods run well."""
+    """Return the file name and the digest of each edited manifest that has proved to work.
+
+    Such a manifest differs from the copy that would be restored, has not changed for a while, and its pod is healthy.
+    """
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
     found = []
     for name in CONTROL_PLANE:
         pod = host.facts.static_pods.get(name)
-        if pod is None or pod.actual in (None, pod.healthy) or host.unchanged_for.get(name, 0.0) < PATIENCE:
+        if pod is None or pod.actual in (None, pod.healthy):
             continue
-        if _runs(view, host, name):
+        if not _changed_recently(host, name) and _pod_is_healthy(view, host, name):
             found.append((name, str(pod.actual)))
     return tuple(found)
 
 
-def _runs(view: ClusterView, host: HostView, manifest: str) -> bool:
+def _changed_recently(host: HostView, manifest: str) -> bool:
+    """Return True if the manifest has been as it is now, present or missing, for less than `GRACE_SECONDS`."""
+    return host.unchanged_for.get(manifest, 0.0) < GRACE_SECONDS
+
+
+def _pod_is_healthy(view: ClusterView, host: HostView, manifest: str) -> bool:
+    """Return True if the static pod of this manifest is seen to work."""
     assert host.facts is not None
     if manifest == API_SERVER_MANIFEST:
         return host.name in view.cluster.ready_control_plane

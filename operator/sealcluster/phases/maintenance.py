@@ -1,16 +1,19 @@
-"""Set hosts aside for maintenance (`maintenance: true` in `spec.hosts`): cordon and drain them, then leave them alone.
+"""Cordon and drain the hosts in maintenance (`maintenance: true` in `spec.hosts`), then leave them alone.
 
-The state record names the hosts that were drained, because a person may switch them off. The rollout takes them back: it finds them drained, brings
-what they have missed, and uncordons them.
+The state record names the hosts that were drained, because a person may switch them off. The rollout takes them back:
+it finds them drained, brings what they have missed, and uncordons them.
 """
 
 from __future__ import annotations
+
+from collections.abc import Mapping
 
 from sealcluster.api.status import HostState
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.rules.disruption import reason_not_to_disrupt, reason_not_to_drain, set_aside, unavailable_hosts
@@ -20,7 +23,10 @@ DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
 
 
 class Maintenance(Phase):
-    """At most `spec.rollout.maxUnavailable` hosts, and never so many control-plane hosts that etcd could lose its quorum."""
+    """The phase that drains hosts for maintenance.
+
+    It drains at most `spec.rollout.maxUnavailable` hosts, and never so many that etcd could lose its quorum.
+    """
 
     name = "maintenance"
     title = "setting hosts aside"
@@ -30,35 +36,40 @@ class Maintenance(Phase):
     acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Hosts in maintenance that are not drained yet."""
-        aside = [view.hosts[name] for name in set_aside(view)]
-        left = [h for h in aside if view.node(h) is not None and not _drained(view, h)]
-        busy = unavailable_hosts(view)
+        """Plan a drain for each host in maintenance that is not drained yet."""
+        hosts = [view.hosts[name] for name in set_aside(view)]
+        undrained = [host for host in hosts if view.node(host) is not None and not _is_drained(view, host)]
+        unavailable = unavailable_hosts(view)
+        why = "it is set aside for maintenance"
         actions = []
-        for host in left:
-            waiting_for = _waiting_for(view, host) or reason_not_to_drain(view, host, busy)
+        for host in undrained:
+            waiting_for = _reason_not_to_begin(view, host, unavailable)
             if not waiting_for:
-                busy[host.name] = None
-            actions.append(
-                Action(self.name, DRAIN, host.name, why="it is set aside for maintenance", waiting_for=waiting_for, drains=True, gated=True)
-            )
-        return PhasePlan(tuple(actions), done=len(aside) - len(left), total=len(aside))
+                unavailable[host.name] = None
+            action = Action(self.name, DRAIN, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True)
+            actions.append(action)
+        return PhasePlan(tuple(actions), done=len(hosts) - len(undrained), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Cordon, drain, and record it. Nothing runs on the host itself."""
+        """Cordon and drain the Node, and record that. Nothing runs on the host itself."""
         host = view.hosts[action.host]
         await context.executor.workload.set_unschedulable(host.name, value=True)
         await drain(context, view, host, action)
         await context.executor.update_state(lambda state: state.with_drained(host.name, MAINTENANCE))
 
 
-def _drained(view: ClusterView, host: HostView) -> bool:
-    """True if the Node has taken no pods since it was drained."""
+def _is_drained(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host was drained for maintenance, and its Node can have taken no pods since."""
+    if host.entry is None or host.entry.drained != MAINTENANCE:
+        return False
     node = view.node(host)
-    return host.entry is not None and host.entry.drained == MAINTENANCE and (node is None or node.unschedulable)
+    return node is None or node.unschedulable
 
 
-def _waiting_for(view: ClusterView, host: HostView) -> str:
+def _reason_not_to_begin(view: ClusterView, host: HostView, unavailable: Mapping[str, None]) -> Wait | None:
+    """Return what the drain of a host waits for while these hosts are unavailable, or None if it may begin."""
     if view.leader is None or not view.cluster.reachable:
         return REACHABLE_API_SERVER
-    return reason_not_to_disrupt(view, host, DRAIN.stops)
+    if wait := reason_not_to_disrupt(view, host, DRAIN.stops):
+        return wait
+    return reason_not_to_drain(view, host, unavailable)

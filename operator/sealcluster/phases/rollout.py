@@ -1,12 +1,14 @@
 """Update joined hosts to the spec's images, kubeadm settings and operating system task, and reboot those that need it.
 
-One host after another gets everything at once, control-plane hosts first. Until its turn comes, nothing on a host changes. For other images (another
-Kubernetes version, another root file system, a patch), for the task and for a reboot the host is drained first, once; for other settings only its
-kubelet and its static pods restart.
-Each host is judged by what it runs, so a new operator goes on where the old one stopped. While any host is unhealthy, no other one begins.
+One host after another gets everything at once, control-plane hosts first. Until its turn comes, nothing on a host
+changes. For other images (another Kubernetes version, another root file system, a patch), for the task and for a
+reboot the host is drained first, once. For other settings only its kubelet and its static pods restart.
 
-If the spec returns to an earlier version, kubelets return in the same way. Static pods that kubeadm has upgraded stay: they return only with a restore
-of etcd, which a person has to ask for.
+Each host is judged by what it runs, so a new operator goes on where the old one stopped. While any host is unhealthy,
+no other one begins.
+
+If the spec goes back to an earlier version, kubelets are rolled back in the same way. Static pods that kubeadm has
+upgraded stay: only a restore of etcd rolls them back, and a person has to ask for that.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.configure import configure
@@ -44,12 +47,12 @@ from sealcluster.rules.etcd.versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import patches
 from sealcluster.rules.kubernetes_versions import (
+    describe_versions_ahead,
     needs_kubeadm,
     next_intermediate,
     reason_not_to_return,
     stages,
     upgrade_interrupted,
-    versions_ahead,
 )
 from sealcluster.rules.local_volumes import keeps_its_pods
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
@@ -58,7 +61,7 @@ from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import missing_restore, plan_digest
 from sealcluster.rules.rollout.estimate import estimate
-from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, not_rebooted, os_work
+from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, reason_for_os_work, reason_to_await_reboot
 from sealcluster.rules.rollout.progress import (
     begins_with_drain,
     needs_drain,
@@ -96,11 +99,14 @@ _FAILURES = {
     TASK_JOB: Reason.TASK_FAILED,
     REBOOT_JOB: Reason.REBOOT_FAILED,
 }
-"""By journal step, for all jobs but the settings and the scripts of the images."""
+"""The reason with which a job fails, by its journal step. The settings and the images' scripts have their own."""
 
 
 class Rollout(Phase):
-    """As many hosts at a time as `spec.rollout.maxUnavailable` allows, but only one control-plane host."""
+    """The phase that updates hosts.
+
+    It updates as many at a time as `spec.rollout.maxUnavailable` allows, but only one control-plane host.
+    """
 
     name = "rollout"
     title = "updating hosts"
@@ -112,241 +118,324 @@ class Rollout(Phase):
     exclusive_jobs = frozenset({ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, TASK_JOB, REBOOT_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The next step of each host whose update has begun, then the hosts that wait for theirs."""
-        joined = _reachable(view)
-        if not view.initialized or (view.spec.images and not view.images):
+        """Plan the next step of each host whose update has begun, then the first step of each host that waits."""
+        joined = _reachable_hosts(view)
+        images_are_unknown = bool(view.spec.images) and not view.images
+        if not view.initialized or images_are_unknown:
             return PhasePlan(total=len(joined))
-        waiting = sorted((h for h in joined if waits_for_update(view, h)), key=lambda h: update_order(view, h))
-        begun = [h for h in joined if update_begun(view, h)]
-        silent = _silent_in_update(view)
-        actions = list(self._continue(view, begun, silent))
-        problems = self._refusals(view, waiting)
+        waiting = [host for host in joined if waits_for_update(view, host)]
+        waiting.sort(key=lambda host: update_order(view, host))
+        begun = [host for host in joined if update_begun(view, host)]
+        unreachable = _unreachable_in_update(view)
+
+        actions = list(self._continue_updates(view, begun, unreachable))
+        problems = list(self._refusals(view, waiting))
         if not problems:
             queue = UpdateQueue(view, waiting, begun, self.name)
             waiting = queue.waiting
             actions += self._check_flags(view)
-            actions += self._begin(view, queue)
+            actions += self._begin_updates(view, queue)
             problems += self._no_third_member(view)
-            if not begun and not silent:  # an update that has begun goes on, and that is what people wait for
+            if not begun and not unreachable:  # an update that has begun goes on, and that is what people wait for
                 problems += queue.awaited_decision()
                 problems += self._awaited_restore(view, waiting)
         if with_updates_recorded(view, view.state) != view.state:
-            # A job on a host has to take its turn in that host's queue.
-            on = view.leader.name if view.leader is not None and _kube_proxy_is_outdated(view) else ""
-            why = "the hosts run other images or settings than on record"
-            actions.append(Action(self.name, RECORD, on, why=why, job=RESTART_PROXY_JOB if on else ""))
-        rest = estimate(view, joined, [*begun, *waiting])
-        between_steps = bool(rest.steps and rest.steps[0] and not problems)
-        going = begun or between_steps or any(not action.waiting_for for action in actions)
+            actions.append(self._record_action(view))
+
+        progress = estimate(view, joined, [*begun, *waiting])
+        finished_steps = progress.steps[0] if progress.steps else 0
+        is_between_steps = finished_steps > 0 and not problems
+        has_runnable_action = any(not action.waiting_for for action in actions)
+        is_under_way = bool(begun) or is_between_steps or has_runnable_action
         return PhasePlan(
             tuple(actions),
             tuple(problems),
             done=len(joined) - len(waiting) - len(begun),
-            total=len(joined) + len(silent),
-            steps=rest.steps,
-            seconds_left=rest.seconds_left if going else 0.0,
+            total=len(joined) + len(unreachable),
+            steps=progress.steps,
+            seconds_left=progress.seconds_left if is_under_way else 0.0,
         )
+
+    def _record_action(self, view: ClusterView) -> Action:
+        """Return the action that records what the hosts run, after it has restarted kube-proxy if that is due."""
+        why = "the hosts run other images or settings than on record"
+        if view.leader is not None and _kube_proxy_is_outdated(view):
+            # The restart is a job on a host, so the action has to take its turn in that host's queue.
+            return Action(self.name, RECORD, view.leader.name, why=why, job=RESTART_PROXY_JOB)
+        return Action(self.name, RECORD, why=why)
 
     # --- hosts that wait ---------------------------------------------------------------------------------------
     def _check_flags(self, view: ClusterView) -> Iterator[Action]:
-        """Yield the check on the host that is updated first, because that host needs the programs soon anyway."""
+        """Yield the check of flags and feature gates, if it is due.
+
+        It runs on the host that is updated first, because that host needs the programs soon anyway.
+        """
         if flag_check.result(view) is not None or flag_check.lacks_stored_settings(view):
             return
-        host = min(flag_check.able_hosts(view), key=lambda h: (h.leaving, update_order(view, h)))
-        waiting_for = reason_to_await_registry(view) or ("" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE)
+        host = min(flag_check.eligible_hosts(view), key=lambda each: (each.leaving, update_order(view, each)))
+        waiting_for = reason_to_await_registry(view)
+        if not waiting_for and not hosts_file_written(view, host):
+            waiting_for = waits.ITS_HOSTS_FILE
         job = running_job(host, PREPARE_JOB) or flag_check.CHECK_JOB
-        yield Action(
-            self.name, CHECK_FLAGS, host.name, why=flag_check.summary(view), waiting_for=waiting_for, subject=view.version, job=job
-        )
+        why = flag_check.summary(view)
+        yield Action(self.name, CHECK_FLAGS, host.name, why=why, waiting_for=waiting_for, subject=view.version, job=job)
 
-    def _begin(self, view: ClusterView, queue: UpdateQueue) -> Iterator[Action]:
+    def _begin_updates(self, view: ClusterView, queue: UpdateQueue) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
         for host in queue.drained_too_early:
-            waiting_for = "" if view.cluster.reachable else REACHABLE_API_SERVER
+            waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
             yield Action(self.name, UNCORDON, host.name, why="its update begins later", waiting_for=waiting_for)
         for host in queue.to_reconnect:
-            yield Action(self.name, RECONNECT, host.name, why="control-plane hosts are about to restart", job=RECONNECT_JOB)
+            why = "control-plane hosts are about to restart"
+            yield Action(self.name, RECONNECT, host.name, why=why, job=RECONNECT_JOB)
         for host, waiting_for in queue.choose():
-            why = _why(view, host)
-            if tag := needed_patch(view, host):
-                why = "etcd leaves its minor version only from a late patch"
-                yield Action(self.name, PATCH_ETCD, host.name, why=why, waiting_for=waiting_for, subject=tag, job=ETCD_PATCH_JOB)
-            elif (image := next_intermediate(view, host)) is not None:
-                kind = UPGRADE_CONTROL_PLANE
-                yield Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, subject=image.version, job=UPGRADE_JOB)
-            elif needs_drain(view, host):
-                kind = UNDRAINED if keeps_its_pods(view, host) else DRAIN
-                yield Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True)
-            else:
-                yield self._settings(view, host, why, waiting_for)
+            yield self._first_action(view, host, waiting_for)
 
-    def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> list[Problem]:
-        """Why no further update may begin."""
-        checks = (self._unfit_hosts, self._no_way_back, self._no_etcd_patch, self._unfit_add_ons, self._refused_flags)
-        return [problem for check in checks for problem in check(view, waiting)]
+    def _first_action(self, view: ClusterView, host: HostView, waiting_for: Wait | None) -> Action:
+        """Return the action with which the update of a host begins."""
+        why = _reason_for_update(view, host)
+        if tag := needed_patch(view, host):
+            return Action(
+                self.name,
+                PATCH_ETCD,
+                host.name,
+                why="etcd leaves its minor version only from a late patch",
+                waiting_for=waiting_for,
+                subject=tag,
+                job=ETCD_PATCH_JOB,
+            )
+        image = next_intermediate(view, host)
+        if image is not None:
+            return Action(
+                self.name,
+                UPGRADE_CONTROL_PLANE,
+                host.name,
+                why=why,
+                waiting_for=waiting_for,
+                subject=image.version,
+                job=UPGRADE_JOB,
+            )
+        if needs_drain(view, host):
+            kind = UNDRAINED if keeps_its_pods(view, host) else DRAIN
+            return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True)
+        return self._configure_action(view, host, why, waiting_for)
 
-    def _unfit_hosts(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
+    def _refusals(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
+        """Yield the problems that a person has to solve before any further update may begin."""
         for host in waiting:
-            yield from self._obstacles(view, host)
+            if _kubeadm_is_about_to_run(view, host):
+                yield from self._edits_that_would_be_lost(view, host)
+            if host.name in view.updates.outdated:
+                yield from self._unmet_requirements(view, host)
+        yield from self._impossible_rollback(view)
+        if waiting:
+            yield from missing_patches(view, self.name)
+            yield from obstacles_to_upgrade(view, self.name)
+        yield from flag_check.refused_flags(view, self.name)
 
-    def _obstacles(self, view: ClusterView, host: HostView) -> Iterator[Problem]:
-        """What a person has to decide or repair before any host is touched."""
-        assert host.facts is not None
-        if (
-            (needs_settings(view, host) or needs_kubeadm(view, host))
-            and not upgrade_interrupted(host)
-            and not running_job(host, ETCD_PATCH_JOB)
-        ):
-            # The preparation of a foreign host compares its static pods, and renews their copies.
-            for name in () if needs_preparation(view, host) else edited_manifests(view, host):
+    def _edits_that_would_be_lost(self, view: ClusterView, host: HostView) -> Iterator[Problem]:
+        """Yield a problem for each edited static pod that kubeadm would overwrite, and one if its patches are gone."""
+        if not needs_preparation(view, host):  # that compares a foreign host's static pods, and renews their copies
+            for name in edited_manifests(view, host):
                 text = f"{host.name}: kubeadm would overwrite the static pod {name}, which was edited"
-                remedy = f"set what you need in spec.kubeadm.cluster, then run on {host.name}: cp -p {COPIES}/{name} {MANIFESTS}/"
+                command = f"cp -p {COPIES}/{name} {MANIFESTS}/"
+                remedy = f"set what you need in spec.kubeadm.cluster, then run on {host.name}: {command}"
                 yield Problem(Reason.DRIFT_FOUND, text, host.name, self.name, remedy)
-            if directory := _missing_patches(view, host):
-                text = f"{host.name} cannot be updated: {directory} (patches.directory in spec.kubeadm) is missing"
-                remedy = f"restore it on {host.name}, or create it empty to drop the patches"
-                yield Problem(Reason.DRIFT_FOUND, text, host.name, self.name, remedy)
-        if host.name not in view.updates.outdated:
-            return
+        if directory := _missing_patch_directory(view, host):
+            text = f"{host.name} cannot be updated: {directory} (patches.directory in spec.kubeadm) is missing"
+            remedy = f"restore it on {host.name}, or create it empty to drop the patches"
+            yield Problem(Reason.DRIFT_FOUND, text, host.name, self.name, remedy)
+
+    def _unmet_requirements(self, view: ClusterView, host: HostView) -> Iterator[Problem]:
+        """Yield a problem if the host lacks the cgroups or the disk space that the new images need."""
+        assert host.facts is not None
         for check in check_cgroups(view, host, host.facts):
             if check.blocks:
-                yield Problem(check.reason, f"{host.name} cannot be updated: {check.message}", host.name, self.name, check.remedy)
+                text = f"{host.name} cannot be updated: {check.message}"
+                yield Problem(check.reason, text, host.name, self.name, check.remedy)
         disk = host.facts.disks.get("/var/lib")
         if disk is not None and disk.free < MIN_FREE_MIB:
             text = f"{host.name} cannot be updated: {disk.free} MiB free below /var/lib, {MIN_FREE_MIB} needed"
             yield Problem(Reason.DISK_FULL, text, host.name, self.name, "free or add disk space below /var/lib")
 
-    def _no_way_back(self, view: ClusterView, _waiting: Sequence[HostView]) -> Iterator[Problem]:
-        """Control planes that are newer than the spec's images, if no restore can take them back."""
-        why_not = reason_not_to_return(view, view.version) if view.updates.ahead else ""
-        for name in sorted(view.updates.ahead) if why_not else ():
+    def _impossible_rollback(self, view: ClusterView) -> Iterator[Problem]:
+        """Yield a problem for each control plane that is newer than the spec's images and cannot be rolled back."""
+        if not view.updates.ahead:
+            return
+        why_not = reason_not_to_return(view, view.version)
+        if why_not is None:
+            return
+        for name in sorted(view.updates.ahead):
             running = view.version_of(view.hosts[name])
             text = f"{name} already runs {running}, and its control plane cannot go back to {view.version}: {why_not}"
             remedy = f"set spec.images to an image of {running} or newer"
             yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, name, self.name, remedy, cluster=True)
 
-    def _no_etcd_patch(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
-        return missing_patches(view, self.name) if waiting else iter(())
-
-    def _unfit_add_ons(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
-        return obstacles_to_upgrade(view, self.name) if waiting else iter(())
-
-    def _refused_flags(self, view: ClusterView, _waiting: Sequence[HostView]) -> Iterator[Problem]:
-        return flag_check.refused_flags(view, self.name)
-
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
-        """Once all kubelets have returned to an earlier version, a person has to ask for the rest."""
+        """Yield the problem that asks a person for the restore of etcd, once all kubelets are rolled back."""
         if view.updates.ahead and not waiting:
             yield missing_restore(view, self.name)
 
     def _no_third_member(self, view: ClusterView) -> Iterator[Problem]:
-        """etcd's two members wait for a third one, which kubeadm would give another version than the spec's."""
-        stored, joining = view.cluster.kubeadm_version, third_member(view)
-        if joining is None or not view.updates.outdated_control_plane or stored in ("", view.version):
+        """Yield a problem if etcd's two members wait for a third one that cannot join.
+
+        It cannot if kubeadm would give it another version than the spec's.
+        """
+        joining = third_member(view)
+        if joining is None or not view.updates.outdated_control_plane:
             return
-        if must_return(view):  # it joins with what ran
+        stored_version = view.cluster.kubeadm_version
+        if stored_version in ("", view.version):
+            return
+        if must_return(view):  # it joins with the running spec
             return
         text = (
-            f"etcd has two members and stops with either of them, and {joining.name} can join only with {stored}, not with {view.version}"
+            "etcd has two members and stops with either of them, "
+            f"and {joining.name} can join only with {stored_version}, not with {view.version}"
         )
         remedy = (
-            f"set spec.images to an image of {stored} until {joining.name} has joined; or remove {joining.name} from "
-            "spec.hosts for now, and the API pauses while each host is updated"
+            f"set spec.images to an image of {stored_version} until {joining.name} has joined; "
+            f"or remove {joining.name} from spec.hosts for now, and the API pauses while each host is updated"
         )
         yield Problem(Reason.QUORUM_AT_RISK, text, phase=self.name, remedy=remedy, cluster=True)
 
     # --- hosts whose update has begun --------------------------------------------------------------------------
-    def _continue(self, view: ClusterView, begun: Sequence[HostView], silent: Sequence[str]) -> Iterator[Action]:
-        yield from filter(None, (self._next(view, host) for host in begun))
-        for name in silent:
+    def _continue_updates(
+        self,
+        view: ClusterView,
+        begun: Sequence[HostView],
+        unreachable: Sequence[str],
+    ) -> Iterator[Action]:
+        """Yield the next action of each host whose update has begun. Unreachable hosts are waited for."""
+        for host in begun:
+            action = self._next_action(view, host)
+            if action is not None:
+                yield action
+        for name in unreachable:
             yield Action(self.name, UNCORDON, name, why=BEGUN, waiting_for=waits.ITS_ANSWER, watch=(name,))
 
-    def _next(self, view: ClusterView, host: HostView) -> Action | None:
-        """None while other phases bring the new files."""
-        updating = host.name in view.updates.updating
-        if updating and not rootfs_ready(view, host):
+    def _next_action(self, view: ClusterView, host: HostView) -> Action | None:
+        """Return the next action of a host whose update has begun, or None while other phases bring its new files."""
+        gets_new_files = host.name in view.updates.updating
+        if gets_new_files and not rootfs_ready(view, host):
             return None
-        if updating and needs_kubeadm(view, host):
-            waiting_for = "" if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
+        if gets_new_files and needs_kubeadm(view, host):
+            waiting_for = None if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, UPGRADE, host.name, why=BEGUN, waiting_for=waiting_for, job=UPGRADE_JOB)
         if needs_settings(view, host) and settings_stored(view, host):
-            return self._settings(view, host, BEGUN)
-        if updating:
-            return self._script(view, host)
+            return self._configure_action(view, host, BEGUN)
+        if gets_new_files:
+            return self._script_action(view, host)
         job = next_job(view, host)
-        if job is not None and job.step == TASK_JOB:
+        if job is None:
+            return self._uncordon_action(view, host)
+        if job.step == TASK_JOB:
             return Action(self.name, TASK, host.name, why=BEGUN, job=TASK_JOB)
-        if job is not None:
-            waiting_for = reason_not_to_update(view, host)
-            return Action(self.name, REBOOT, host.name, why=os_work(view, host), waiting_for=waiting_for, job=REBOOT_JOB)
-        ended = "maintenance" if host.entry and host.entry.drained == MAINTENANCE else "update"
-        return Action(
-            self.name,
-            UNCORDON,
-            host.name,
-            why=f"its {ended} has ended",
-            waiting_for=_reason_not_to_uncordon(view, host),
-            watch=(host.name,),
-        )
+        waiting_for = reason_not_to_update(view, host)
+        why = reason_for_os_work(view, host)
+        assert why is not None  # a job on the operating system is due
+        return Action(self.name, REBOOT, host.name, why=why, waiting_for=waiting_for, job=REBOOT_JOB)
 
-    def _settings(self, view: ClusterView, host: HostView, why: str, waiting_for: str = "") -> Action:
-        """Return the action that applies the settings. Refused files are tried again only on request: each try stops the API server."""
-        has_files = host.is_control_plane and view.updates.api_server_files
-        texts = view.updates.control_plane_settings if has_files else ""  # so that a failure does not count for other texts
-        action = Action(self.name, CONFIGURE, host.name, why=why, waiting_for=waiting_for, subject=texts, job=SETTINGS_JOB)
+    def _configure_action(self, view: ClusterView, host: HostView, why: str, waiting_for: Wait | None = None) -> Action:
+        """Return the action that applies the settings.
+
+        Files that the API server has refused are tried again only on request, because each try stops it.
+        """
+        subject = ""
+        if host.is_control_plane and view.updates.api_server_files:
+            subject = view.updates.control_plane_settings  # so that a failure does not count for other files
+        action = Action(
+            self.name,
+            CONFIGURE,
+            host.name,
+            why=why,
+            waiting_for=waiting_for,
+            subject=subject,
+            job=SETTINGS_JOB,
+        )
         failure = view.failures.get(action.key)
         if failure is not None and failure.exit_code == FILES_REFUSED:
             return replace(action, waiting_for=waits.for_person("other settings, or a request to retry", host.name))
         return action
 
-    def _script(self, view: ClusterView, host: HostView) -> Action:
-        """Return the action that runs the host's next script. A conversion that has failed is repeated only on request."""
+    def _script_action(self, view: ClusterView, host: HostView) -> Action:
+        """Return the action that runs the host's next script. A failed conversion is repeated only on request."""
         script = _next_script(view, host)
         action = Action(self.name, RUN, host.name, why=BEGUN, subject=script, job=script)
         failure = view.failures.get(action.key)
-        if host.foreign and failure is not None and failure.exit_code is not None and failure.problem.terminal:
+        has_failed_for_good = failure is not None and failure.exit_code is not None and failure.problem.terminal
+        if host.foreign and has_failed_for_good:
             return replace(action, waiting_for=waits.for_person("a request to retry", host.name))
-        return action if pulled_or_failed(view, host) else replace(action, waiting_for=waits.ITS_CONTAINER_IMAGES)
+        if not pulled_or_failed(view, host):
+            return replace(action, waiting_for=waits.ITS_CONTAINER_IMAGES)
+        return action
 
+    def _uncordon_action(self, view: ClusterView, host: HostView) -> Action:
+        """Return the action that ends the update or the maintenance of a host."""
+        was_in_maintenance = host.entry is not None and host.entry.drained == MAINTENANCE
+        why = "its maintenance has ended" if was_in_maintenance else "its update has ended"
+        waiting_for = _reason_not_to_uncordon(view, host)
+        return Action(self.name, UNCORDON, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
+
+    # --- carrying out the actions ------------------------------------------------------------------------------
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One step. Each is safe to repeat after a crash at any point."""
-        executor = context.executor
+        """Carry out one step of the rollout. Each is safe to repeat after a crash at any point."""
         if action.type is RECORD:
             await self._restart_kube_proxy(context, view)
-            await executor.update_state(lambda state: with_updates_recorded(view, state))
+            await context.executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
         if action.type is CHECK_FLAGS:
             await check_flags(context, view, host)
-        else:
-            await self._update(context, view, host, action)
+            return
+        await self._before_step(context, view, host, action)
+        await self._run_step(context, view, host, action)
 
-    async def _update(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
-        executor = context.executor
-        if host.foreign and action.disruptive and not update_begun(view, host):
-            await prepare(context, view, host)
+    @staticmethod
+    async def _before_step(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        """Do what has to precede a step that disrupts the host."""
         if action.disruptive:
+            if host.foreign and not update_begun(view, host):
+                await prepare(context, view, host)
             await _record_working_network(context, view)
-        if action.type in (DRAIN, UNDRAINED, CONFIGURE) and spec_changed(view, host) and service_runs(view, host):
-            # This release's service may differ. Its restart can move the address, so it waits for a person's update.
-            await executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
+        begins_update = action.type in (DRAIN, UNDRAINED, CONFIGURE)
+        if begins_update and spec_changed(view, host) and service_runs(view, host):
+            # The service for the control plane's address may differ in this release of SealCluster. Its restart can
+            # move the address, so it waits for an update that a person has asked for.
+            await context.executor.run(host.name, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
+
+    async def _run_step(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        """Carry out one step of a host's update."""
         if action.drains:
             await self._drain(context, view, host, action)
         elif action.type is UPGRADE:
             await upgrade(context, view, host)
         elif action.type is UPGRADE_CONTROL_PLANE:
-            await upgrade(context, view, host, next(i for i in stages(view, host) if i.version == action.subject))
+            image = next(image for image in stages(view, host) if image.version == action.subject)
+            await upgrade(context, view, host, image)
         elif action.type is CONFIGURE:
             await configure(context, view, host)
         elif action.type is UNCORDON:
             await self._uncordon(context, view, host)
-        elif action.type is RUN and host.foreign:
-            await convert(context, host, script_job(view, host, action.subject, joined=True))
-        elif (job := _job(view, host, action)) is not None:
-            await executor.run(host.name, job, reason=Reason.SCRIPT_FAILED if action.type is RUN else _FAILURES[job.step])
+        elif action.type is RUN:
+            await self._run_script(context, view, host, action.subject)
+        else:
+            job = _job_of(view, host, action)
+            if job is not None:
+                await context.executor.run(host.name, job, reason=_FAILURES[job.step])
+
+    @staticmethod
+    async def _run_script(context: Context, view: ClusterView, host: HostView, script: str) -> None:
+        """Run a script of the images. On a foreign host, that is its conversion."""
+        job = script_job(view, host, script, joined=True)
+        if host.foreign:
+            await convert(context, host, job)
+        else:
+            await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
 
     @staticmethod
     async def _uncordon(context: Context, view: ClusterView, host: HostView) -> None:
+        """Record that the host is no longer drained, then uncordon its Node if we have cordoned it."""
         if host.entry is not None and host.entry.drained:
             await context.executor.update_state(lambda state: state.with_drained(host.name, ""))
         if cordoned(view, host):
@@ -362,28 +451,31 @@ class Rollout(Phase):
         boot_id = host.facts.boot_id if host.facts is not None else ""
         await executor.update_state(lambda state: state.with_drained(host.name, boot_id))
         if host.name in view.updates.outdated:
-            await executor.run(
-                host.name,
-                Job(UPDATE_JOB, view.updates.update_digest(host), PutFiles(), timeout=60),
-                reason=Reason.HOST_CHANGE_FAILED,
-            )
+            # The job writes no files. Its entry in the journal is what the other phases wait for.
+            job = Job(UPDATE_JOB, view.updates.update_digest(host), PutFiles(), timeout=60)
+            await executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
     @staticmethod
     async def _restart_kube_proxy(context: Context, view: ClusterView) -> None:
-        """kube-proxy reads its configuration only at its start. All hosts have their other settings by now: `kubeadm upgrade` would undo an earlier
-        restart, because it applies the DaemonSet again."""
+        """Restart kube-proxy if its settings have changed, because it reads them only at its start.
+
+        This comes after all hosts have their other settings: `kubeadm upgrade` applies the DaemonSet again, and would
+        undo an earlier restart.
+        """
         if view.leader is None or not _kube_proxy_is_outdated(view):
             return
         kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
         absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
         command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
-        job = Job(RESTART_PROXY_JOB, view.updates.settings, RunCommands(paths.rootfs(view.name), (command,)), timeout=60)
+        op = RunCommands(paths.rootfs(view.name), (command,))
+        job = Job(RESTART_PROXY_JOB, view.updates.settings, op, timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
 
 
 def _kube_proxy_is_outdated(view: ClusterView) -> bool:
-    recorded = with_updates_recorded(view, view.state).made_from
-    return any(recorded.get(path) != view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS)
+    """Return True if the settings that are about to be recorded differ in one that kube-proxy reads."""
+    new_settings = with_updates_recorded(view, view.state).made_from
+    return any(new_settings.get(path) != view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS)
 
 
 async def _record_working_network(context: Context, view: ClusterView) -> None:
@@ -393,45 +485,62 @@ async def _record_working_network(context: Context, view: ClusterView) -> None:
         await context.executor.update_state(lambda state: replace(state, network_worked_before=rollout))
 
 
-def _job(view: ClusterView, host: HostView, action: Action) -> Job | None:
-    """The job of an action that is nothing but one."""
+def _job_of(view: ClusterView, host: HostView, action: Action) -> Job | None:
+    """Return the job of a reconnection, a patch of etcd, a task or a reboot, or None if it is no longer due."""
     if action.type is RECONNECT:
         return Job(RECONNECT_JOB, digest(view.state.cluster_id), ReconnectClients(api_address(view, host)), timeout=120)
     if action.type is PATCH_ETCD:
         return Job(ETCD_PATCH_JOB, digest(action.subject), PatchEtcd(action.subject, host.name), timeout=900)
-    return script_job(view, host, action.subject, joined=True) if action.type is RUN else next_job(view, host)
+    return next_job(view, host)
 
 
-def _reachable(view: ClusterView) -> list[HostView]:
-    """Joined hosts that answer and are not set aside."""
-    return [h for h in view.desired if view.joined(h) and h.facts is not None and not h.maintenance]
+def _reachable_hosts(view: ClusterView) -> list[HostView]:
+    """Return the joined hosts that answer and are not in maintenance."""
+    joined = (host for host in view.desired if view.joined(host))
+    return [host for host in joined if host.facts is not None and not host.maintenance]
 
 
-def _silent_in_update(view: ClusterView) -> list[str]:
-    """Hosts that were drained for their update and do not answer, for example because they reboot."""
-    drained = (h for h in view.desired if h.entry is not None and h.entry.drained_for_update)
-    return [h.name for h in drained if h.facts is None and not h.maintenance]
+def _unreachable_in_update(view: ClusterView) -> list[str]:
+    """Return the hosts that were drained for their update and do not answer, for example because they reboot."""
+    drained = (host for host in view.desired if host.entry is not None and host.entry.drained_for_update)
+    return [host.name for host in drained if host.facts is None and not host.maintenance]
 
 
-def _why(view: ClusterView, host: HostView) -> str:
-    """Why the host needs an update, for people."""
-    if host.name not in view.updates.outdated:
-        return os_work(view, host) if begins_with_drain(view, host) else "it has other settings than the spec's"
-    if host.name not in view.updates.other_images:
-        return "its files are made from other settings than the spec's"
-    return versions_ahead(view, host) or "it runs other images than the spec's"
+def _reason_for_update(view: ClusterView, host: HostView) -> str:
+    """Return a text for people that says why the host needs an update."""
+    if host.name in view.updates.outdated:
+        if host.name not in view.updates.other_images:
+            return "its files are made from other settings than the spec's"
+        return describe_versions_ahead(view, host) or "it runs other images than the spec's"
+    if begins_with_drain(view, host):
+        why = reason_for_os_work(view, host)
+        assert why is not None  # nothing else drains a host that runs the spec's images
+        return why
+    return "it has other settings than the spec's"
 
 
-def _missing_patches(view: ClusterView, host: HostView) -> str:
-    """The directory of kubeadm's patches, if the host lacks it and the update's own files cannot bring it."""
-    missing = host.facts.directories_missing if host.facts is not None else ()
-    if not missing or (directory := patches(view, host)) not in missing:
-        return ""
-    return "" if host.name in view.updates.outdated and directory.startswith(f"{paths.rootfs(view.name)}/") else directory
+def _kubeadm_is_about_to_run(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's update runs kubeadm, and no job of ours has left its static pods half changed."""
+    if not needs_settings(view, host) and not needs_kubeadm(view, host):
+        return False
+    return not upgrade_interrupted(host) and not running_job(host, ETCD_PATCH_JOB)
 
 
-def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
-    """What is missing until an updated host can take pods again."""
+def _missing_patch_directory(view: ClusterView, host: HostView) -> str | None:
+    """Return the directory of kubeadm's patches if the host lacks it and the update cannot bring it, or else None."""
+    if host.facts is None or not host.facts.directories_missing:
+        return None
+    directory = patches(view, host)
+    if directory not in host.facts.directories_missing:
+        return None
+    is_in_rootfs = directory.startswith(f"{paths.rootfs(view.name)}/")
+    if is_in_rootfs and host.name in view.updates.outdated:
+        return None
+    return directory
+
+
+def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> Wait | None:
+    """Return what is missing until an updated host can take pods again, or None."""
     node = view.node(host)
     if host.is_control_plane and host.name not in view.cluster.ready_control_plane:
         return waits.ITS_API_SERVER_TO_ANSWER
@@ -439,11 +548,18 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> str:
         return waits.for_health("its Node to be Ready", waits.OWN_HOST)
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
         return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
-    return not_rebooted(view, host)
+    return reason_to_await_reboot(view, host)
 
 
 def _next_script(view: ClusterView, host: HostView) -> str:
-    """The next of the images' scripts that has not run since the new files were installed. `check` is for hosts without Kubernetes."""
+    """Return the next of the images' scripts that has not run since the new files were installed.
+
+    The script `check` never runs here, because it is for hosts without Kubernetes.
+    """
     revision = view.updates.revision(host)
-    done = host.facts is not None and host.done(INIT_CRI, revision.script(INIT_CRI)) and host.facts.after(INIT_CRI, ROOTFS_FILES_JOB)
-    return INIT_SCRIPT if INIT_CRI not in revision.scripts or done else INIT_CRI
+    if INIT_CRI not in revision.scripts:
+        return INIT_SCRIPT
+    if host.facts is None or not host.done(INIT_CRI, revision.script(INIT_CRI)):
+        return INIT_CRI
+    ran_with_new_files = host.facts.after(INIT_CRI, ROOTFS_FILES_JOB)
+    return INIT_SCRIPT if ran_with_new_files else INIT_CRI

@@ -1,7 +1,8 @@
-"""What differs on a joined host from what we left: units, static pods and files."""
+"""Find drift on joined hosts: units, static pods and files that differ from what we left there."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from sealcluster.core import paths
@@ -21,18 +22,19 @@ from sealcluster.rules.rootfs_files import rootfs_files
 REWRITE_JOB = "rewrite-files"
 
 UNITS = ("containerd", "image-cri-shim", "registry", "kubelet")
-"""In the order in which they need each other."""
+"""The systemd units that must run, in the order in which they need each other."""
 STOPPED = ("inactive", "failed")
 COPIES = "/var/lib/sealcluster/manifests"
+"""The directory on a host with the copies of its static pods."""
 PORTS = {"kube-controller-manager.yaml": 10257, "kube-scheduler.yaml": 10259}
 """Ports at which these static pods listen while they run."""
 CONTROL_PLANE = (ETCD_MANIFEST, API_SERVER_MANIFEST, *PORTS)
-PATIENCE = 300.0
-"""Seconds for which a manifest must be observed missing before it is restored, or unchanged before it counts as one that works."""
+GRACE_SECONDS = 300.0
+"""How long a manifest must be seen missing before it is restored, or unchanged before it counts as one that works."""
 
 REPAIRED = "it is being repaired"
 KEPT = "it stays as it is"
-LATER = f"it is restored after {PATIENCE / 60:.0f} minutes"
+LATER = f"it is restored after {GRACE_SECONDS / 60:.0f} minutes"
 
 
 class Drift(NamedTuple):
@@ -48,81 +50,117 @@ class Drift(NamedTuple):
 
 
 def drift(view: ClusterView) -> tuple[Drift, ...]:
-    """Everything that differs from what we left, besides manifests that a problem names."""
+    """Return the drift of all hosts, without the missing manifests that a problem names."""
     found: list[Drift] = []
     for host in view.desired:
-        if host.facts is None or not view.joined(host) or host.name in view.updates.updating or host.maintenance:
+        if host.facts is None or not view.joined(host):
             continue
-        found += [Drift(host.name, f"{unit}.service is {host.facts.units[unit]}") for unit in stopped_units(view, host)]
-        found += [Drift(host.name, f"static pod {name} is missing", LATER) for name in restorable_manifests(view, host)]
-        found += [Drift(host.name, f"static pod {name} was edited", KEPT) for name in edited_manifests(view, host)]
-        kept = {f.path for f in _differing_files(view, host)} - {f.path for f in changed_files(view, host)}
-        for path, file in sorted(host.facts.files.items()):
-            if file.recorded and file.actual != file.recorded:
-                outcome = KEPT if path in kept else REPAIRED
-                found.append(Drift(host.name, f"{path} is {'missing' if file.actual is None else 'changed'}", outcome))
-        if _hosts_file_changed(view, host):
-            found.append(Drift(host.name, "our entries in /etc/hosts are changed"))
-    return tuple(each._replace(outcome=KEPT) for each in found) if view.adopted else tuple(found)
+        if host.name in view.updates.updating or host.maintenance:
+            continue
+        found += _drift_of_host(view, host)
+    if view.adopted:  # nothing is repaired there
+        return tuple(each._replace(outcome=KEPT) for each in found)
+    return tuple(found)
+
+
+def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:
+    """Yield the drift of a joined host that answers."""
+    assert host.facts is not None
+    for unit in stopped_units(view, host):
+        yield Drift(host.name, f"{unit}.service is {host.facts.units[unit]}")
+    for name in restorable_manifests(view, host):
+        yield Drift(host.name, f"static pod {name} is missing", LATER)
+    for name in edited_manifests(view, host):
+        yield Drift(host.name, f"static pod {name} was edited", KEPT)
+    differing = {file.path for file in _differing_files(view, host)}
+    kept = differing - {file.path for file in changed_files(view, host)}
+    for path, file in sorted(host.facts.files.items()):
+        if not file.recorded or file.actual == file.recorded:
+            continue
+        state = "missing" if file.actual is None else "changed"
+        outcome = KEPT if path in kept else REPAIRED
+        yield Drift(host.name, f"{path} is {state}", outcome)
+    if _hosts_file_changed(view, host):
+        yield Drift(host.name, "our entries in /etc/hosts are changed")
 
 
 def _hosts_file_changed(view: ClusterView, host: HostView) -> bool:
-    """True if the desired entries were written, and differ now."""
-    entries = hosts_entries(view, host) if entries_known(view, host) else ()
-    if host.facts is None or not entries or hosts_file_written(view, host):
+    """Return True if the desired entries were written to /etc/hosts, and differ now."""
+    if host.facts is None or not entries_known(view, host):
+        return False
+    entries = hosts_entries(view, host)
+    if not entries or hosts_file_written(view, host):
         return False
     if host.done(HOSTS_JOB, digest(hosts_block(entries))):
         return True
-    # A join points the API's name to the host's own load balancer or API server. The journal then still has the entries from before.
+    # A join points the API's name to the host's own load balancer or API server. The journal then still has the
+    # entries from before, in which that name pointed to one of the control-plane hosts.
     domain = str(view.spec.endpoint.domain)
-    through = (tuple((h.node_ip if name == domain else address, name) for address, name in entries) for h in view.joined_control_plane)
-    return any(host.done(HOSTS_JOB, digest(block)) and block != host.facts.hosts_block for block in map(hosts_block, through))
+    for server in view.joined_control_plane:
+        before_join = tuple((server.node_ip if name == domain else address, name) for address, name in entries)
+        block = hosts_block(before_join)
+        if host.done(HOSTS_JOB, digest(block)) and block != host.facts.hosts_block:
+            return True
+    return False
 
 
 def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Units that must run on a joined host and do not. Units that the image does not have are ignored."""
+    """Return the units that must run on a joined host and do not. Units that the image does not have are ignored."""
     if host.facts is None or not view.joined(host) or is_stopping(view, host):
         return ()
-    serves = view.has_registry(host)
-    return tuple(u for u in UNITS if host.facts.units.get(u) in STOPPED and (u != "registry" or serves))
+    required = list(UNITS)
+    if not view.has_registry(host):
+        required.remove("registry")
+    return tuple(unit for unit in required if host.facts.units.get(unit) in STOPPED)
 
 
 def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Static pods of the control plane whose files are missing. While etcd is being restored, that is no drift."""
-    if view.state.restore.running or host.facts is None or not host.is_control_plane or not view.joined(host):
+    """Return the static pods of the control plane whose files are missing.
+
+    While etcd is being restored, that is no drift.
+    """
+    if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
-    if must_resume(view, host):
+    if view.state.restore.running or must_resume(view, host):
         return ()
-    return tuple(m for m in CONTROL_PLANE if m not in host.facts.manifests)
+    return tuple(name for name in CONTROL_PLANE if name not in host.facts.manifests)
 
 
 def restorable_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Missing manifests that we restore: those with a copy, except etcd's."""
-    known = host.facts.static_pods if host.facts is not None else {}
-    return tuple(m for m in missing_manifests(view, host) if m != ETCD_MANIFEST and m in known)
+    """Return the missing manifests that we restore: those with a copy, except etcd's."""
+    copied = host.facts.static_pods if host.facts is not None else {}
+    return tuple(name for name in missing_manifests(view, host) if name != ETCD_MANIFEST and name in copied)
 
 
 def edited_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Static pods of the control plane whose manifests are not as kubeadm wrote them."""
+    """Return the static pods of the control plane whose manifests are not as kubeadm wrote them."""
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
-    pods = host.facts.static_pods
-    return tuple(m for m in CONTROL_PLANE if m in pods and pods[m].actual not in (None, pods[m].written))
+    edited = {name for name, pod in host.facts.static_pods.items() if pod.actual not in (None, pod.written)}
+    return tuple(name for name in CONTROL_PLANE if name in edited)
 
 
 def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    """Encryption keys that are not the cluster's, and rendered files of the root file system that differ from what we wrote. Without those that
-    an image's script had changed before: only the script could write them again."""
-    files = host.facts.files if host.facts is not None else {}
-    rendered = tuple(f for f in _differing_files(view, host) if files[f.path].recorded == digest_of(f))
+    """Return the files to write again: encryption keys that are not the cluster's, and rendered files that differ.
+
+    Files that an image's script had changed before are left out, because only the script could write them again.
+    """
+    on_host = host.facts.files if host.facts is not None else {}
+    rendered = [file for file in _differing_files(view, host) if on_host[file.path].recorded == digest_of(file)]
     return (*outdated_encryption(view, host), *rendered)
 
 
 def _differing_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
+    """Return the rendered files of the root file system that differ from their recorded digest, with absolute paths."""
     if host.facts is None or not rootfs_ready(view, host):
         return ()
     prefix = paths.rootfs(view.name) + "/"
-    changed = {p for p, f in host.facts.files.items() if p.startswith(prefix) and f.recorded and f.actual != f.recorded}
+    changed = set()
+    for path, state in host.facts.files.items():
+        differs = bool(state.recorded) and state.actual != state.recorded
+        if differs and path.startswith(prefix):
+            changed.add(path)
     if not changed:
         return ()
-    return tuple(File(prefix + f.path, f.content, f.mode) for f in rootfs_files(view, host) if prefix + f.path in changed)
+    rendered = [file for file in rootfs_files(view, host) if prefix + file.path in changed]
+    return tuple(File(prefix + file.path, file.content, file.mode) for file in rendered)

@@ -1,8 +1,10 @@
-"""The images and settings that a cluster runs while its spec asks for others. Backups and rebuilds need these.
+"""Keep track of the running spec: the images and settings that a cluster runs while its spec asks for others.
 
-An upgrade may wait for its approval for weeks. A control plane that is built from a snapshot of that time must not
-make the upgrade on the way. And a host that replaces a lost member of etcd joins with what runs, before an upgrade
-stops one of the two members that are left.
+Backups and rebuilds need it. An upgrade may wait for its approval for weeks, and a control plane that is built from
+a snapshot of that time must not make the upgrade on the way. And a host that replaces a lost member of etcd joins
+with the running spec, before an upgrade stops one of the two members that are left.
+
+The state record holds it in `ran`. While `ran.in_force` is set, the cluster is reconciled to it instead of the spec.
 """
 
 from __future__ import annotations
@@ -26,9 +28,14 @@ _ROLLED_OUT = ("adopt", "images", "env", "configs", "network", "kubeadm")
 
 
 def before_change(state: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
-    """The record before it accepts this spec: it remembers what runs until the control plane is updated."""
+    """Return the record with the running spec saved in it, before it accepts this new spec.
+
+    The record keeps the running spec until the control plane is updated.
+    """
+    if not state.init.initialized and not state.rebuild:
+        return state
     running = {name: state.accepted[name] for name in _ROLLED_OUT if name in state.accepted}
-    if not (state.init.initialized or state.rebuild) or all(spec.get(name) == value for name, value in running.items()):
+    if all(spec.get(name) == value for name, value in running.items()):
         return state
     if state.ran.spec:
         return replace(state, ran=replace(state.ran, in_force=False))
@@ -36,63 +43,89 @@ def before_change(state: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
 
 
 def caught_up(view: ClusterView) -> bool:
-    """True once every control-plane host is seen to run the spec's images and settings."""
-    hosts, updates = [host for host in view.control_plane if view.joined(host)], view.updates
-    behind = updates.outdated | updates.updating | updates.unconfigured | updates.ahead
-    seen = bool(hosts) and all(view.desired_images(host) and host.name not in behind for host in hosts)
-    return seen and view.state.version == view.version
+    """Return True once every control-plane host is seen to run the spec's images and settings."""
+    hosts = [host for host in view.control_plane if view.joined(host)]
+    if not hosts:
+        return False
+    updates = view.updates
+    differing = updates.outdated | updates.updating | updates.unconfigured | updates.ahead
+    for host in hosts:
+        if not view.desired_images(host) or host.name in differing:
+            return False
+    return view.state.version == view.version
 
 
 def spec_that_ran(spec: SealClusterSpec, state: StateRecord) -> SealClusterSpec:
-    """The spec with the images and settings from before an update that the control plane has not finished."""
-    return SealClusterSpec.model_validate({**spec.dump(), **state.ran.spec}) if state.ran.spec else spec
+    """Return the spec with the images and settings from before an update that the control plane has not finished."""
+    if not state.ran.spec:
+        return spec
+    return SealClusterSpec.model_validate({**spec.dump(), **state.ran.spec})
 
 
 def spec_of_snapshot(view: ClusterView, version: str) -> dict[str, Any]:
-    """The spec, as in YAML, with which a control plane can be built from a snapshot of this Kubernetes version."""
-    wanted, state = view.spec.dump(), view.state
+    """Return the spec, as in YAML, with which a control plane can be built from a snapshot of this version."""
+    spec = view.spec.dump()
+    state = view.state
     if version == state.ran.version:
-        return {**wanted, **state.ran.spec}
-    between = state.upgrade_path.get(minor(version)) if version_numbers(version) else None
-    if between is None or view.rootfs is None or minor(version) == minor(view.destination or view.version):
-        return wanted
-    images = [{**image, "ref": between.ref} if image["name"] == view.rootfs.name else image for image in wanted["images"]]
-    return {**wanted, "images": images}
+        return {**spec, **state.ran.spec}
+    if not version_numbers(version):
+        return spec
+    intermediate = state.upgrade_path.get(minor(version))
+    if intermediate is None or view.rootfs is None:
+        return spec
+    if minor(version) == minor(view.destination or view.version):
+        return spec
+    rootfs = view.rootfs.name
+    images = [{**image, "ref": intermediate.ref} if image["name"] == rootfs else image for image in spec["images"]]
+    return {**spec, "images": images}
 
 
 def as_in_snapshot(state: StateRecord, spec: SealClusterSpec, version: str) -> StateRecord:
-    """The record of a backup for a rebuild: with the spec and the Kubernetes version of the backup's snapshot."""
-    same = bool(state.ran.spec) and state.ran.version == version
-    state = in_force(state) if same else state  # for the digests of the images
+    """Return the record of a backup for a rebuild, with the spec and the Kubernetes version of its snapshot."""
+    if state.ran.spec and state.ran.version == version:
+        state = in_force(state)  # for the digests of the images
     return replace(state, accepted=spec.dump(), version=version, ran=RanRecord())
 
 
 def must_return(view: ClusterView) -> bool:
-    """True if a control-plane host must be built with what ran, because the spec's images are of another version."""
-    state, ran = view.state, view.state.ran
-    if not ran.spec.get("images") or ran.in_force or view.rootfs is None or view.version == ran.version:
+    """Return True if the running spec has to be put in force, so that a control-plane host can be built with it.
+
+    That is so if the spec's images are of another version, and the cluster is rebuilt or etcd needs a third member.
+    """
+    state = view.state
+    ran = state.ran
+    if not ran.spec.get("images") or ran.in_force:
+        return False
+    if view.rootfs is None or view.version == ran.version:
         return False
     if state.rebuild:
         return ran.version == state.version
-    joining = third_member(view) if view.cluster.kubeadm_version == ran.version and not view.deleting else None
+    if view.cluster.kubeadm_version != ran.version or view.deleting:
+        return False
+    joining = third_member(view)
     return joining is not None and not view.failing(joining)
 
 
 def may_go_on(view: ClusterView) -> bool:
-    """True once the control plane is as complete as it can get with what ran."""
+    """Return True once the control plane is as complete as it can get with the running spec."""
     return all(view.joined(host) or view.failing(host) for host in view.control_plane)
 
 
 def in_force(state: StateRecord) -> StateRecord:
-    """The record of a cluster that is managed by what ran, with the very images that it ran."""
+    """Return the record with the running spec in force, and with the very images that the cluster ran."""
     return replace(state, images={**state.images, **state.ran.images}, ran=replace(state.ran, in_force=True))
 
 
 def wrong_version(view: ClusterView) -> Hold | None:
-    """The hold of a rebuild whose images are of another minor version than its snapshot."""
-    taken = view.state.version
-    if not (view.state.rebuild and version_numbers(taken)) or view.deleting or view.rootfs is None or minor(view.version) == minor(taken):
+    """Return the hold of a rebuild whose images are of another minor version than its snapshot, or None."""
+    snapshot_version = view.state.version
+    if not view.state.rebuild or not version_numbers(snapshot_version):
         return None
-    text = f"the snapshot from which the control plane is built is of Kubernetes {taken}, but spec.images has {view.version}"
-    remedy = f"set spec.images to an image of {taken}; upgrade once the cluster runs again"
-    return Hold(waits.for_person(f"images of {taken}"), Problem(Reason.UPGRADE_NOT_SUPPORTED, text, remedy=remedy, cluster=True))
+    if view.deleting or view.rootfs is None:
+        return None
+    if minor(view.version) == minor(snapshot_version):
+        return None
+    text = f"the snapshot from which the control plane is built is of Kubernetes {snapshot_version}, but spec.images has {view.version}"
+    remedy = f"set spec.images to an image of {snapshot_version}; upgrade once the cluster runs again"
+    problem = Problem(Reason.UPGRADE_NOT_SUPPORTED, text, remedy=remedy, cluster=True)
+    return Hold(waits.for_person(f"images of {snapshot_version}"), problem)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from sealcluster.rules.adoption.differences import Difference, Outcome
-from sealcluster.rules.adoption.foreign_cluster import some
+from sealcluster.rules.adoption.foreign_cluster import abbreviated
 
 
 def lines(differences: Sequence[Difference]) -> list[str]:
@@ -17,7 +17,7 @@ def lines(differences: Sequence[Difference]) -> list[str]:
     hosts: dict[tuple[str, ...], list[str]] = {}
     for host, own in by_host.items():
         hosts.setdefault(tuple(own), []).append(host)
-    found = [line for own, names in hosts.items() for line in (f"@@ {some(names)} @@", *own)]
+    found = [line for own, names in hosts.items() for line in (f"@@ {abbreviated(names)} @@", *own)]
     return ["", "--- now", "+++ after the conversion", *found] if found else []
 
 

@@ -17,7 +17,10 @@ from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, n
 
 
 async def configure(context: Context, view: ClusterView, host: HostView) -> None:
-    """Run the job that brings the spec's settings to the host. Raises TerminalError if its API server refuses the spec's files."""
+    """Run the job that brings the spec's settings to the host.
+
+    Raises TerminalError if its API server refuses the spec's files.
+    """
     job = Job(SETTINGS_JOB, view.updates.settings_of(host), _operation(view, host), timeout=900)
     try:
         await context.executor.run(host.name, job, reason=Reason.SETTINGS_FAILED)
@@ -36,9 +39,12 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
 
 
 def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:
+    """Return the operation that applies the settings. Workers need no documents: they read them in the cluster."""
     op = KubeadmConfigure(paths.rootfs(view.name), host.name, hardened=view.state.hardened, patches=patches(view, host))
     if not host.is_control_plane:
         return op
-    cluster, node, files = cluster_inputs(view), node_inputs(view, host), api_server_files(view)
+    cluster = cluster_inputs(view)
+    node = node_inputs(view, host)
+    files = api_server_files(view)
     trial = render_cluster(cluster, node) if files else ""
     return replace(op, config=render_init(cluster, node).encode(), files=files, trial=trial.encode())

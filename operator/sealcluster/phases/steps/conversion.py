@@ -1,4 +1,4 @@
-"""The steps of a foreign host's conversion: its comparison with what it is to become, and the image's script."""
+"""Carry out the two steps of a foreign host's conversion: its preparation, and the image's script."""
 
 from __future__ import annotations
 
@@ -13,23 +13,40 @@ from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 
 
 async def prepare(context: Context, view: ClusterView, host: HostView) -> None:
-    """Look at the host and prepare it, unless nothing is left to do. Raises TerminalError, with nothing touched, if a difference stops it."""
-    seen = await context.executor.inspect(host.name)
-    if seen.error:
-        raise TransientError(f"asking the API on {host.name}: {seen.error}", reason=Reason.CONTROL_PLANE_UNHEALTHY, host=host.name)
-    inspection = still_foreign(view, host, seen)
-    if error := refusal(host_obstacles(view, ForeignCluster(inspection, {host.name: inspection}, view.now)), "converting the host"):
+    """Inspect a foreign host and prepare it for its conversion, unless nothing is left to do.
+
+    Raises TerminalError, with nothing touched, if a difference stops the conversion.
+    """
+    inspection = await context.executor.inspect(host.name)
+    if inspection.error:
+        text = f"asking the API on {host.name}: {inspection.error}"
+        raise TransientError(text, reason=Reason.CONTROL_PLANE_UNHEALTHY, host=host.name)
+    inspection = still_foreign(view, host, inspection)
+    only_this_host = ForeignCluster(inspection, {host.name: inspection}, view.now)
+    if error := refusal(host_obstacles(view, only_this_host), "converting the host"):
         raise error
     if inspection.carried_flags or needs_preparation(view, host):
-        await context.executor.run(host.name, prepare_job(view, host, inspection.carried_flags), reason=Reason.HOST_CHANGE_FAILED)
+        job = prepare_job(view, host, inspection.carried_flags)
+        await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
 
 async def convert(context: Context, host: HostView, job: Job) -> None:
-    """Run the image's script. Its failure is terminal, because every attempt interrupts a host that has gone back and works."""
+    """Run the image's script, which converts the host.
+
+    Its failure is terminal, because every further attempt would interrupt a host that was rolled back and works.
+    """
     try:
         await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
     except JobFailed as error:
         raise TerminalError(
-            error.message, reason=error.reason, host=host.name, step=error.step, exit_code=error.exit_code, output=error.output,
-            remedy="the host has gone back to its former installation; remove the cause, then set the annotation sealcluster.io/retry to a new value",
-        ) from error  # fmt: skip
+            error.message,
+            reason=error.reason,
+            host=host.name,
+            step=error.step,
+            exit_code=error.exit_code,
+            output=error.output,
+            remedy=(
+                "the host has gone back to its former installation; remove the cause, "
+                "then set the annotation sealcluster.io/retry to a new value"
+            ),
+        ) from error

@@ -1,4 +1,7 @@
-"""Judges what a conversion would change: a change is intended, is carried over, was accepted by its name, or stops the conversion. Pure."""
+"""Judge what a conversion would change.
+
+A change is intended, is carried over, was accepted by its name, or stops the conversion.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,9 @@ class Difference(NamedTuple):
     def __str__(self) -> str:
         if self.change.obstacle:
             return f"{self.change.name}: {self.change.obstacle}"
-        return f"the conversion would change {self.change.name} from {self.change.now or 'nothing'} to {self.change.then or 'nothing'}"
+        before = self.change.now or "nothing"
+        after = self.change.then or "nothing"
+        return f"the conversion would change {self.change.name} from {before} to {after}"
 
 
 INTENDED = (
@@ -57,7 +62,10 @@ INTENDED = (
     "containerd/containerd.runtimes.runc.runtime_type",
     "containerd/containerd.runtimes.runc.options.SystemdCgroup",
 )
-"""Patterns of the changes that every conversion may make. The cgroup driver is compared in the kubelet's configuration."""
+"""Patterns of the changes that every conversion may make.
+
+containerd's cgroup driver is among them because it is compared in the kubelet's configuration.
+"""
 
 
 class _Remedy(NamedTuple):
@@ -77,7 +85,9 @@ _REMEDIES = (
     _Remedy(("files/*docker.sock",), "remove Docker", fatal=True),
     _Remedy(("files/*",), "give each registry a folder of its own in certs.d, and remove this one"),
     _Remedy(
-        ("*/manifest",), f"correct {_STORED}, so that `kubeadm init phase etcd local` and `control-plane all` work with it", fatal=True
+        ("*/manifest",),
+        f"correct {_STORED}, so that `kubeadm init phase etcd local` and `control-plane all` work with it",
+        fatal=True,
     ),
     _Remedy(
         ("etcd/--data-dir", "etcd/mount:*", "kubeadm/etcd.local.dataDir"),
@@ -98,15 +108,19 @@ _REMEDIES = (
     _Remedy(("kubelet/--*config",), "move the file to the path that kubeadm uses, and name that in the kubelet's unit", fatal=True),
     _Remedy(("kubelet/--*",), "move the flag to KUBELET_EXTRA_ARGS in /etc/default/kubelet, or remove it there"),
     _Remedy(
-        ("kubelet/*",), "set it for all hosts in spec.kubeadm.kubelet, or for this one as a flag in /etc/default/kubelet and delete it here"
+        ("kubelet/*",),
+        "set it for all hosts in spec.kubeadm.kubelet, or for this one as a flag in /etc/default/kubelet and delete it here",
     ),
     _Remedy(("containerd/--*", "containerd/config.toml"), "put containerd's settings into a valid /etc/containerd/config.toml"),
     _Remedy(
-        ("containerd/conf.d/*",), "move the mirror to /etc/containerd/certs.d/REGISTRY/hosts.toml, and delete it in conf.d", fatal=True
+        ("containerd/conf.d/*",),
+        "move the mirror to /etc/containerd/certs.d/REGISTRY/hosts.toml, and delete it in conf.d",
+        fatal=True,
     ),
     _Remedy(("containerd/registry.mirrors.*",), "copy the mirror to /etc/containerd/certs.d/REGISTRY/hosts.toml"),
     _Remedy(
-        ("containerd/registry.configs.*.tls.*",), "move it to /etc/containerd/certs.d/REGISTRY/hosts.toml, and delete it in config.toml"
+        ("containerd/registry.configs.*.tls.*",),
+        "move it to /etc/containerd/certs.d/REGISTRY/hosts.toml, and delete it in config.toml",
     ),
     _Remedy(("containerd/root", "containerd/*snapshotter"), "set criData and criSnapshotter in the host's env", fatal=True),
     _Remedy(("*",), "copy the setting to /etc/containerd/conf.d/NAME.toml"),
@@ -120,33 +134,41 @@ class Target(NamedTuple):
     own_balancer: bool = True
     """True if each worker gets a load balancer that listens on loopback."""
     accepted: str = ""
-    """The value of the annotation."""
+    """The patterns of the changes that a person has accepted, separated by commas as in the annotation."""
 
 
 def differences(first: HostInspection, hosts: Mapping[str, HostInspection], target: Target) -> Iterator[Difference]:
     """Yield all differences of these hosts, and of the documents that `first` has read. Raises FieldError."""
-    then = Documents.of(target.inputs)
-    control_plane = [inspection for inspection in hosts.values() if inspection.is_control_plane and inspection.documents]
-    for change in stored_changes(first, then):
+    wanted = Documents.of(target.inputs)
+    control_plane = [host for host in hosts.values() if host.is_control_plane and host.documents]
+    for change in stored_changes(first, wanted):
         yield judge("", change, target)
-    if names_a_host(target.inputs.endpoint_domain, first):
-        yield judge(
-            "", Change(f"names/{target.inputs.endpoint_domain}", obstacle="every host would point this name of a host elsewhere"), target
-        )
+    domain = target.inputs.endpoint_domain
+    if names_a_host(domain, first):
+        change = Change(f"names/{domain}", obstacle="every host would point this name of a host elsewhere")
+        yield judge("", change, target)
     for name, inspection in hosts.items():
-        changes = [*inspection.changes, *kubelet_changes(inspection, stored(first, "kubelet"), then), *_surroundings(inspection, target)]
-        changes += pod_changes(inspection, control_plane, then) if inspection in control_plane else ()
-        yield from (judge(name, change, target) for change in changes)
-        for flag, _, value in (flag.partition("=") for flag in inspection.carried_flags):
+        changes = list(inspection.changes)
+        changes += kubelet_changes(inspection, stored(first, "kubelet"), wanted)
+        changes += _other_changes(inspection, target)
+        if inspection in control_plane:
+            changes += pod_changes(inspection, control_plane, wanted)
+        for change in changes:
+            yield judge(name, change, target)
+        for argument in inspection.carried_flags:
+            flag, _, value = argument.partition("=")
             yield Difference(name, Change(f"kubelet/{flag}", value, value), Outcome.CARRIED_OVER)
 
 
-def _surroundings(inspection: HostInspection, target: Target) -> Iterator[Change]:
-    """Yield the changes of the host's way to the API, and of what else is in the image's place."""
-    facts, port = inspection.facts, target.inputs.endpoint_port
-    if facts.kubelet_server not in ("", server := f"https://{target.inputs.endpoint}"):
+def _other_changes(inspection: HostInspection, target: Target) -> Iterator[Change]:
+    """Yield the changes in how the host reaches the API, and those for files that are in the image's way."""
+    facts = inspection.facts
+    server = f"https://{target.inputs.endpoint}"
+    if facts.kubelet_server not in ("", server):
         yield Change("kubelet/server", facts.kubelet_server, server)
-    gets_balancer = target.own_balancer and not inspection.is_control_plane and HAPROXY_MANIFEST not in facts.manifests
+    needs_balancer = target.own_balancer and not inspection.is_control_plane
+    gets_balancer = needs_balancer and HAPROXY_MANIFEST not in facts.manifests
+    port = target.inputs.endpoint_port
     if gets_balancer and port in facts.listening:
         yield Change(f"ports/{port}", obstacle="another program listens at the port of the host's load balancer")
     for path in inspection.obstacles:
@@ -155,18 +177,19 @@ def _surroundings(inspection: HostInspection, target: Target) -> Iterator[Change
 
 def judge(host: str, change: Change, target: Target) -> Difference:
     """Return the outcome of a change, with its remedy if it stops the conversion."""
-    remedy = next(remedy for remedy in _REMEDIES if _matches(change.name, remedy.patterns))
-    is_renamed = (change.name, change.now) == ("kubeadm/imageRepository", FORMER_REPOSITORY)
-    if is_renamed or _matches(change.name, INTENDED) or (change.asked and not remedy.fatal):
+    leaves_former_repository = (change.name, change.now) == ("kubeadm/imageRepository", FORMER_REPOSITORY)
+    if leaves_former_repository or _matches(change.name, INTENDED):
         return Difference(host, change, Outcome.INTENDED)
+    remedy = next(remedy for remedy in _REMEDIES if _matches(change.name, remedy.patterns))
     if remedy.fatal:
         return Difference(host, change, Outcome.STOPS, remedy.text)
+    if change.asked:
+        return Difference(host, change, Outcome.INTENDED)
     accepted = [pattern.strip() for pattern in target.accepted.split(",")]
     if _matches(change.name, accepted) or _matches(f"{host}={change.name}", accepted):
         return Difference(host, change, Outcome.ACCEPTED)
-    return Difference(
-        host, change, Outcome.STOPS, f"{remedy.text}; to accept the change, add {change.name} to the annotation {ACCEPT_ANNOTATION}"
-    )
+    how_to_accept = f"to accept the change, add {change.name} to the annotation {ACCEPT_ANNOTATION}"
+    return Difference(host, change, Outcome.STOPS, f"{remedy.text}; {how_to_accept}")
 
 
 def _matches(name: str, patterns: Sequence[str]) -> bool:

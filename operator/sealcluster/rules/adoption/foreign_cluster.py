@@ -1,10 +1,10 @@
-"""Judges a cluster that another tool has made: what is fine, what forbids its adoption, and what people should know."""
+"""Check a cluster that another tool has made: what is fine, what forbids its adoption, and what people should know."""
 
 from __future__ import annotations
 
 import ipaddress
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
@@ -14,6 +14,7 @@ from sealcluster.api import Network, Reason
 from sealcluster.api.network import Endpoint
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.facts import ObservedMember
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.inspection import COMPONENTS, ForeignNode, HostInspection, shown
 from sealcluster.core.key_files import OWN_FILES
@@ -25,52 +26,61 @@ from sealcluster.rules.adoption.differences import Difference, Outcome, Target, 
 from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, HOST, WARNING, Check
 
 SHOWN = 8
-"""Names that one line of the report lists."""
+"""The most names that one line of the report lists."""
 
 
 @dataclass(frozen=True)
 class ForeignCluster:
-    """The looks at its hosts."""
+    """A cluster that another tool has made, as the inspections of its hosts show it."""
 
     first: HostInspection
-    """The control-plane host that tells which Nodes there are."""
+    """The inspection of the control-plane host that tells which Nodes there are."""
     inspections: Mapping[str, HostInspection | str]
-    """By name of the Node; a text says why its host was not reached."""
+    """The inspections by the name of the Node. A text in the place of one says why its host was not reached."""
     now: float
     cluster_id: str = ""
-    """Of the SealCluster that adopts it."""
+    """The ID of the SealCluster that adopts it."""
 
     @cached_property
     def hosts(self) -> dict[str, HostInspection]:
-        """Those that were reached."""
-        return {name: inspection for name, inspection in self.inspections.items() if isinstance(inspection, HostInspection)}
+        """The inspections of the hosts that were reached, by name."""
+        return {name: found for name, found in self.inspections.items() if isinstance(found, HostInspection)}
 
     @cached_property
     def control_plane(self) -> dict[str, HostInspection]:
-        """Those with an API server."""
+        """The inspections of the hosts with an API server, by name."""
         return {name: inspection for name, inspection in self.hosts.items() if inspection.is_control_plane}
 
     @property
     def version(self) -> str:
-        """Kubernetes version of the first host's API server."""
-        return _version(self.first.facts.pod_images.get(API_SERVER_MANIFEST, ""))
+        """The Kubernetes version of the first host's API server, which is empty if it is unknown."""
+        return _version_in_tag(self.first.facts.pod_images.get(API_SERVER_MANIFEST, ""))
 
     def settings(self) -> dict[str, Any]:
-        """The parts of its spec that do not concern single hosts. Only for a cluster without blocking `checks`."""
-        return settings(list(self.control_plane.values()), list(self.hosts.values()), self._common_names())
+        """Return the parts of the cluster's spec that do not concern single hosts.
+
+        Call it only for a cluster without blocking `checks`.
+        """
+        return settings(list(self.control_plane.values()), list(self.hosts.values()), self._common_extra_sans())
 
     def differences(self, target: Target | None = None) -> list[Difference]:
-        """What a conversion would change. The default target is the spec that describes the cluster as it is. Raises FieldError."""
+        """Return what a conversion would change. Raises FieldError.
+
+        The default target is the spec that describes the cluster as it is.
+        """
         return list(differences(self.first, self.hosts, target or self._own_target()))
 
     def obstacles(self, target: Target | None = None) -> list[Check]:
-        """The differences that stop the conversion, as lines of the report. Raises FieldError."""
+        """Return the differences that stop the conversion, as lines of the report. Raises FieldError."""
         stopping = (each for each in self.differences(target) if each.outcome is Outcome.STOPS)
-        return [judged("conversion", str(each), each.remedy, each.host) for each in stopping]
+        return [report_line("conversion", str(each), each.remedy, host=each.host) for each in stopping]
 
     def _own_target(self) -> Target:
-        found = settings(list(self.control_plane.values()) or [self.first], list(self.hosts.values()), ())
-        network, endpoint = Network.model_validate(found.get("network", {})), Endpoint.model_validate(found.get("endpoint", {}))
+        """Return the target of a conversion whose spec describes the cluster as it is."""
+        control_plane = list(self.control_plane.values()) or [self.first]
+        found = settings(control_plane, list(self.hosts.values()), ())
+        network = Network.model_validate(found.get("network", {}))
+        endpoint = Endpoint.model_validate(found.get("endpoint", {}))
         inputs = ClusterInputs(
             self.version,
             (),
@@ -85,177 +95,291 @@ class ForeignCluster:
         return Target(inputs)
 
     def checks(self) -> list[Check]:
-        """The report."""
+        """Check whether the cluster can be adopted, and return the lines of the report."""
         if not self.first.is_control_plane:
-            return [judged("api", "this host runs no API server of kubeadm", "name a control-plane host")]
+            return [report_line("api", "this host runs no API server of kubeadm", "name a control-plane host")]
         if self.first.error or not self.first.nodes:
-            text = f"the API does not answer: {self.first.error or 'it has no Nodes'}"
-            return [judged("api", text, "repair the control plane; for expired certificates: kubeadm certs renew all")]
-        found = [check for node in self.first.nodes for check in self._host(node)]
+            failure = f"the API does not answer: {self.first.error or 'it has no Nodes'}"
+            remedy = "repair the control plane; for expired certificates: kubeadm certs renew all"
+            return [report_line("api", failure, remedy)]
+        found: list[Check] = []
+        for node in self.first.nodes:
+            found += self._check_host(node)
         try:
-            found += [*self._configuration(), *self._etcd(), *self._keys(), *self._versions()]
+            found += [*self._check_configuration(), *self._check_etcd(), self._check_keys(), self._check_versions()]
             if not any(check.blocks for check in found):
-                self.settings()
-                found += [check for name, inspection in self.control_plane.items() for check in self._control_plane_host(name, inspection)]
+                self.settings()  # raises FieldError if no spec can describe the cluster
+                found += [_check_certificates(name, host, self.now) for name, host in self.control_plane.items()]
+                # What would stop a conversion does not stop the adoption.
                 found += [check._replace(level=WARNING) for check in self.obstacles()]
         except FieldError as error:
-            found.append(judged("settings", str(error), "correct it in the cluster"))
-        others = sorted({name for inspection in self.hosts.values() for name in inspection.others})
-        remedy = "let only one tool change the cluster; a conversion removes packages, timers and sealos' services"
-        found.append(judged("other-tools", others and f"another tool has left {some(others)}", remedy, level=WARNING))
-        return [*found, judged("applications", value=some(self.first.applications))]
+            found.append(report_line("settings", str(error), "correct it in the cluster"))
+        found.append(self._check_other_tools())
+        found.append(report_line("applications", value=abbreviated(self.first.applications)))
+        return found
 
-    def _host(self, node: ForeignNode) -> Iterator[Check]:
-        name, inspection = node.name, self.inspections.get(node.name, "it is missing in spec.hosts")
+    def _check_host(self, node: ForeignNode) -> Iterator[Check]:
+        """Check that the host of a Node was reached, is the right machine, and runs systemd and containerd."""
+        name = node.name
+        inspection = self.inspections.get(name, "it is missing in spec.hosts")
         if isinstance(inspection, str):
-            yield judged("ssh", f"not reached: {inspection}", "make it reachable, or remove its Node: kubectl delete node", name)
+            remedy = "make it reachable, or remove its Node: kubectl delete node"
+            yield report_line("ssh", f"not reached: {inspection}", remedy, host=name)
             return
-        same = [other.name for other in self.first.nodes if other.machine_id == node.machine_id and other is not node]
-        wrong = "another machine than its Node answers at this address" if inspection.facts.machine_id != node.machine_id else ""
         remedy = "every host needs its own /etc/machine-id, and its kubelet a restart after a change"
-        yield judged("ssh", wrong or (same and f"it has the machine ID of {some(same)}"), remedy, name, node.address)
+        yield report_line("ssh", self._machine_id_failure(node, inspection), remedy, host=name, value=node.address)
         owner = inspection.facts.owner
         if owner is not None and owner.cluster_id != self.cluster_id:
+            owned = f"it belongs to the SealCluster with the ID {owner.cluster_id}"
             remedy = "manage it with that cluster's records, or bring them back with `sealcluster recover`"
-            yield judged("owner", f"it belongs to the SealCluster with the ID {owner.cluster_id}", remedy, name)
+            yield report_line("owner", owned, remedy, host=name)
         if not inspection.facts.systemd:
-            yield judged("systemd", "it does not run systemd", "remove its Node", name)
-        other = not node.runtime.startswith("containerd://")
-        yield judged("runtime", other and f"it runs {node.runtime}", "move the Node to containerd", name, node.runtime)
-        yield judged("node", not node.ready and "its Node is not Ready", "see kubectl describe node", name, node.version, WARNING)
+            yield report_line("systemd", "it does not run systemd", "remove its Node", host=name)
+        failure = None if node.runtime.startswith("containerd://") else f"it runs {node.runtime}"
+        yield report_line("runtime", failure, "move the Node to containerd", host=name, value=node.runtime)
+        failure = None if node.ready else "its Node is not Ready"
+        yield report_line("node", failure, "see kubectl describe node", host=name, value=node.version, level=WARNING)
 
-    def _configuration(self) -> Iterator[Check]:
+    def _machine_id_failure(self, node: ForeignNode, inspection: HostInspection) -> str | None:
+        """Return what is wrong with a host's machine ID, or None if it is that of its Node and of no other."""
+        if inspection.facts.machine_id != node.machine_id:
+            return "another machine than its Node answers at this address"
+        clones = [other.name for other in self.first.nodes if other.machine_id == node.machine_id and other is not node]
+        if clones:
+            return f"it has the machine ID of {abbreviated(clones)}"
+        return None
+
+    def _check_configuration(self) -> Iterator[Check]:
+        """Check the configuration that kubeadm has stored in the cluster, and the encryption of its Secrets."""
         cluster = stored(self.first, "cluster")
         network = section(cluster, "networking")
         if not cluster:
-            yield judged("settings", "the ConfigMap kubeadm-config is missing", "only clusters of kubeadm can be adopted")
-        subnets = ", ".join(str(network[name]) for name in ("podSubnet", "serviceSubnet") if network.get(name))
-        yield judged("networks", ":" in subnets and "the cluster uses IPv6", "only IPv4 clusters can be adopted", value=subnets[:100])
-        for field in ("podSubnet", "serviceSubnet"):
-            if inside := [node.name for node in self.first.nodes if _contains(network.get(field), node.address)]:
-                remedy = f"set networking.{field} in the ConfigMap kubeadm-config to a smaller range with the addresses that are in use"
-                yield judged("networks", f"networking.{field} {network[field]} contains the address of {some(inside)}", remedy)
-        if (repository := cluster.get("imageRepository")) not in (None, "", "registry.k8s.io", FORMER_REPOSITORY):
-            text = f"the control plane's container images come from {shown(repository)}, which must also have those of later versions"
-            yield judged("images", text, "to use the cluster's own registry, remove imageRepository from the manifest", level=WARNING)
+            remedy = "only clusters of kubeadm can be adopted"
+            yield report_line("settings", "the ConfigMap kubeadm-config is missing", remedy)
+        yield from self._check_subnets(network)
+        repository = cluster.get("imageRepository")
+        if repository not in (None, "", "registry.k8s.io", FORMER_REPOSITORY):
+            warning = f"the control plane's container images come from {shown(repository)}, which must also have those of later versions"
+            remedy = "to use the cluster's own registry, remove imageRepository from the manifest"
+            yield report_line("images", warning, remedy, level=WARNING)
         if cluster and not network.get("podSubnet"):
-            text = "kubeadm does not know the pod network, so spec.network.podSubnet has its default"
-            yield judged("networks", text, "set it to that of your network plugin", level=WARNING)
+            warning = "kubeadm does not know the pod network, so spec.network.podSubnet has its default"
+            yield report_line("networks", warning, "set it to that of your network plugin", level=WARNING)
         endpoint = str(cluster.get("controlPlaneEndpoint") or "")[:100]
-        text = "there is no controlPlaneEndpoint, so kubeadm joins no second control-plane host"
-        yield judged("endpoint", not endpoint and text, "a conversion adds it", value=endpoint, level=WARNING)
+        if endpoint:
+            yield report_line("endpoint", value=endpoint, level=WARNING)
+        else:
+            warning = "there is no controlPlaneEndpoint, so kubeadm joins no second control-plane host"
+            yield report_line("endpoint", warning, "a conversion adds it", level=WARNING)
         if "encryption-provider-config" in StaticPod.read(self.first.manifests, "kube-apiserver").flags:
-            text = "Secrets are encrypted with keys that SealCluster's backups do not have"
-            yield judged("encryption", text, "keep a copy of the file in --encryption-provider-config", level=WARNING)
+            warning = "Secrets are encrypted with keys that SealCluster's backups do not have"
+            remedy = "keep a copy of the file in --encryption-provider-config"
+            yield report_line("encryption", warning, remedy, level=WARNING)
 
-    def _etcd(self) -> Iterator[Check]:
-        if "external" in section(stored(self.first, "cluster"), "etcd") or "etcd" not in self.first.manifests:
-            yield judged("etcd", "etcd is external", "only etcd as a static pod on the control-plane hosts can be adopted")
+    def _check_subnets(self, network: Mapping[str, Any]) -> Iterator[Check]:
+        """Check that the networks of pods and Services use IPv4 and contain the address of no Node."""
+        fields = ("podSubnet", "serviceSubnet")
+        subnets = ", ".join(str(network[field]) for field in fields if network.get(field))
+        failure = "the cluster uses IPv6" if ":" in subnets else None
+        yield report_line("networks", failure, "only IPv4 clusters can be adopted", value=subnets[:100])
+        for field in fields:
+            inside = [node.name for node in self.first.nodes if _subnet_contains(network.get(field), node.address)]
+            if inside:
+                failure = f"networking.{field} {network[field]} contains the address of {abbreviated(inside)}"
+                remedy = f"set networking.{field} in the ConfigMap kubeadm-config to a smaller range with the addresses that are in use"
+                yield report_line("networks", failure, remedy)
+
+    def _check_etcd(self) -> Iterator[Check]:
+        """Check that etcd is a healthy static pod on each control-plane host, with its data where a restore looks."""
+        is_external = "external" in section(stored(self.first, "cluster"), "etcd")
+        if is_external or "etcd" not in self.first.manifests:
+            remedy = "only etcd as a static pod on the control-plane hosts can be adopted"
+            yield report_line("etcd", "etcd is external", remedy)
             return
         members = self.first.facts.etcd.members if self.first.facts.etcd is not None else ()
-        ill = [name for name, inspection in self.control_plane.items() if not _same_healthy_etcd(inspection, self.first)]
-        odd = sorted({m.name or m.id for m in members if not m.learner} ^ self.control_plane.keys()) or [
-            m.name for m in members if m.learner
-        ]
-        wrong = f"etcd is not healthy on {some(ill)}" if ill else odd and f"etcd's voters and the control-plane hosts differ in {some(odd)}"
-        yield judged("etcd", wrong, "repair or remove these members with etcdctl", value=f"{len(members)} members")
+        remedy = "repair or remove these members with etcdctl"
+        yield report_line("etcd", self._etcd_members_failure(members), remedy, value=f"{len(members)} members")
         for name, inspection in self.control_plane.items():
-            pod = StaticPod.read(inspection.manifests, "etcd")
-            for directory in (*pod.flags.get("data-dir", ()), *pod.flags.get("wal-dir", ())):
-                if (real := pod.on_host(directory)) != directory:
-                    remedy = "use that path in etcd's flag and mountPath too, and as etcd.local.dataDir in the ConfigMap kubeadm-config"
-                    yield judged(
-                        "etcd", f"etcd's {shown(directory)} is {shown(real)} on the host, which a restore would miss", remedy, name
-                    )
+            yield from _check_etcd_directories(name, inspection)
 
-    def _keys(self) -> Iterator[Check]:
-        missing = [f"{name}:{path}" for name, inspection in self.control_plane.items() for path in OWN_FILES if path not in inspection.keys]
-        differing = [name for name, inspection in self.control_plane.items() if inspection.keys != self.first.keys]
-        differing += [
-            name for name, inspection in self.hosts.items() if inspection.authority != self.first.authority and name not in differing
-        ]
+    def _etcd_members_failure(self, members: Sequence[ObservedMember]) -> str | None:
+        """Return what is wrong with etcd's members, or None if they are exactly the control-plane hosts and healthy."""
+        unhealthy = [name for name, host in self.control_plane.items() if not _has_same_healthy_etcd(host, self.first)]
+        if unhealthy:
+            return f"etcd is not healthy on {abbreviated(unhealthy)}"
+        voters = {member.name or member.id for member in members if not member.learner}
+        learners = [member.name for member in members if member.learner]
+        unmatched = sorted(voters.symmetric_difference(self.control_plane)) or learners
+        if unmatched:
+            return f"etcd's voters and the control-plane hosts differ in {abbreviated(unmatched)}"
+        return None
+
+    def _check_keys(self) -> Check:
+        """Check that all hosts have the same authorities and keys, and that SealCluster can sign with them."""
+        missing = []
+        chains = []
+        for name, inspection in self.control_plane.items():
+            missing += [f"{name}:{path}" for path in OWN_FILES if path not in inspection.keys]
+            chains += [f"{name}:{file}" for file in inspection.chains]
         if missing:
-            text, remedy = f"the authority is external: missing are {some(missing)}", "put these files on every control-plane host"
-        elif chains := [f"{name}:{file}" for name, inspection in self.control_plane.items() for file in inspection.chains]:
-            text = f"SealCluster cannot renew certificates with a chain: {some(chains)}"
+            failure = f"the authority is external: missing are {abbreviated(missing)}"
+            return report_line("authorities", failure, "put these files on every control-plane host")
+        if chains:
+            failure = f"SealCluster cannot renew certificates with a chain: {abbreviated(chains)}"
             remedy = "let clients trust the cluster's own authority, and keep only the first certificate in these files, on workers too"
-        elif not self.first.rsa_service_accounts:
-            text, remedy = "the key of the service accounts is not RSA", "replace /etc/kubernetes/pki/sa.key by an RSA key"
-        else:
-            text, remedy = (differing and f"other authorities or keys are on {some(differing)}") or "", "give all hosts the same files"
-        yield judged("authorities", text, remedy)
+            return report_line("authorities", failure, remedy)
+        if not self.first.rsa_service_accounts:
+            failure = "the key of the service accounts is not RSA"
+            return report_line("authorities", failure, "replace /etc/kubernetes/pki/sa.key by an RSA key")
+        other_keys = [name for name, host in self.control_plane.items() if host.keys != self.first.keys]
+        other_authority = [name for name, host in self.hosts.items() if host.authority != self.first.authority]
+        differing = dict.fromkeys(other_keys + other_authority)
+        if differing:
+            failure = f"other authorities or keys are on {abbreviated(differing)}"
+            return report_line("authorities", failure, "give all hosts the same files")
+        return report_line("authorities")
 
-    def _versions(self) -> Iterator[Check]:
-        pods = {
-            _version(inspection.facts.pod_images.get(f"{pod}.yaml", "")) for inspection in self.control_plane.values() for pod in COMPONENTS
-        }
-        pods.add(_version(str(stored(self.first, "cluster").get("kubernetesVersion", self.version))))
-        behind = [node.name for node in self.first.nodes if version_numbers(node.version)[:2] != version_numbers(self.version)[:2]]
+    def _check_versions(self) -> Check:
+        """Check that the Kubernetes version is supported, and that no upgrade is half done."""
+        stored_version = stored(self.first, "cluster").get("kubernetesVersion", self.version)
+        versions = {_version_in_tag(str(stored_version))}
+        for inspection in self.control_plane.values():
+            versions |= {_version_in_tag(inspection.facts.pod_images.get(f"{pod}.yaml", "")) for pod in COMPONENTS}
+        minor = version_numbers(self.version)[:2]
+        other_kubelets = [node.name for node in self.first.nodes if version_numbers(node.version)[:2] != minor]
+
+        failure = None
         remedy = "finish it with kubeadm upgrade"
         if version_numbers(self.version) < (1, OLDEST_MINOR):
-            text, remedy = f"Kubernetes {self.version or 'of unknown version'} is too old", f"upgrade to v1.{OLDEST_MINOR} with kubeadm"
-        elif len(pods) > 1:
-            text = f"an upgrade is half done: the control plane has {some(sorted(version or 'unknown' for version in pods))}"
-        else:
-            text = f"an upgrade is half done: the kubelet has another minor version on {some(behind)}" if behind else ""
-        yield judged("version", text, remedy, value=self.version)
+            failure = f"Kubernetes {self.version or 'of unknown version'} is too old"
+            remedy = f"upgrade to v1.{OLDEST_MINOR} with kubeadm"
+        elif len(versions) > 1:
+            names = sorted(version or "unknown" for version in versions)
+            failure = f"an upgrade is half done: the control plane has {abbreviated(names)}"
+        elif other_kubelets:
+            failure = f"an upgrade is half done: the kubelet has another minor version on {abbreviated(other_kubelets)}"
+        return report_line("version", failure, remedy, value=self.version)
 
-    def _control_plane_host(self, name: str, inspection: HostInspection) -> Iterator[Check]:
-        due = any(self.now >= begins + (ends - begins) * SHARE for begins, ends in inspection.certificate_lifetimes)
-        text = "its certificates are renewed right after the adoption, which restarts API server, controller manager and scheduler"
-        until = (
-            f"until {datetime.fromtimestamp(min(ends for _, ends in inspection.certificate_lifetimes), UTC):%Y-%m-%d}"
-            if inspection.certificate_lifetimes
-            else ""
-        )
-        yield judged("certificates", due and text, "adopt at a quiet time", name, until, WARNING)
+    def _check_other_tools(self) -> Check:
+        """Warn of what another tool has left on the hosts, and could still change the cluster with."""
+        leftovers = sorted({name for inspection in self.hosts.values() for name in inspection.others})
+        warning = f"another tool has left {abbreviated(leftovers)}" if leftovers else None
+        remedy = "let only one tool change the cluster; a conversion removes packages, timers and sealos' services"
+        return report_line("other-tools", warning, remedy, level=WARNING)
 
-    def _common_names(self) -> list[str]:
-        """Names that new hosts need too: all API servers have them, and kubeadm does not add them by itself."""
-        counted = Counter(name for inspection in self.control_plane.values() for name in inspection.api_names)
-        own = {name for host, inspection in self.control_plane.items() for name in self._own_names(host, inspection)}
-        return sorted(name for name in own if counted[name] == len(self.control_plane))
+    def _common_extra_sans(self) -> list[str]:
+        """Return the names that all API servers have in their certificates and that kubeadm does not add by itself.
 
-    def _own_names(self, name: str, inspection: HostInspection) -> set[str]:
+        New hosts need them too.
+        """
+        counts: Counter[str] = Counter()
+        extra: set[str] = set()
+        for name, inspection in self.control_plane.items():
+            counts.update(inspection.api_names)
+            extra |= self._extra_sans(name, inspection)
+        return sorted(san for san in extra if counts[san] == len(self.control_plane))
+
+    def _extra_sans(self, name: str, inspection: HostInspection) -> set[str]:
+        """Return the names in the certificate of a host's API server that kubeadm does not add by itself."""
         network = section(stored(self.first, "cluster"), "networking")
         try:
-            service = str(ipaddress.IPv4Network(str(network.get("serviceSubnet"))).network_address + 1)
+            service_address = str(ipaddress.IPv4Network(str(network.get("serviceSubnet"))).network_address + 1)
         except ValueError as error:
             raise FieldError("the stored configuration (cluster).networking.serviceSubnet", str(error)) from None
-        usual = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", f"kubernetes.default.svc.{network.get('dnsDomain')}")
+        service_names = (
+            "kubernetes",
+            "kubernetes.default",
+            "kubernetes.default.svc",
+            f"kubernetes.default.svc.{network.get('dnsDomain')}",
+        )
         addresses = [node.address for node in self.first.nodes if node.name == name]
         addresses += StaticPod.read(inspection.manifests, "kube-apiserver").flags.get("advertise-address", ())
-        return set(inspection.api_names) - {*usual, service, name, *addresses}
+        return set(inspection.api_names) - {*service_names, service_address, name, *addresses}
 
 
-def judged(what: str, wrong: object = "", remedy: str = "", host: str = "", value: str = "", level: str = ERROR) -> Check:
-    """One line of the report. `wrong`: the message if the check fails; anything false if it passes."""
-    message, scope = str(wrong or ""), HOST if host else CLUSTER
-    return Check(host, what, not wrong, message, Reason.ADOPTION_REFUSED, value, "", remedy if wrong else "", level, scope)
+def _check_etcd_directories(name: str, inspection: HostInspection) -> Iterator[Check]:
+    """Check that etcd's directories have the same paths in its pod as on the host."""
+    pod = StaticPod.read(inspection.manifests, "etcd")
+    for in_pod in (*pod.flags.get("data-dir", ()), *pod.flags.get("wal-dir", ())):
+        on_host = pod.on_host(in_pod)
+        if on_host != in_pod:
+            failure = f"etcd's {shown(in_pod)} is {shown(on_host)} on the host, which a restore would miss"
+            remedy = "use that path in etcd's flag and mountPath too, and as etcd.local.dataDir in the ConfigMap kubeadm-config"
+            yield report_line("etcd", failure, remedy, host=name)
 
 
-def some(names: Iterable[str]) -> str:
-    """The first few of these names, for a line of the report."""
+def _check_certificates(name: str, inspection: HostInspection, now: float) -> Check:
+    """Warn if a certificate of a control-plane host is due for its renewal, and tell when the first one expires."""
+    lifetimes = inspection.certificate_lifetimes
+    warning = None
+    if any(now >= begins + (ends - begins) * SHARE for begins, ends in lifetimes):
+        warning = "its certificates are renewed right after the adoption, which restarts API server, controller manager and scheduler"
+    validity = ""
+    if lifetimes:
+        first_expiry = datetime.fromtimestamp(min(ends for _, ends in lifetimes), UTC)
+        validity = f"until {first_expiry:%Y-%m-%d}"
+    return report_line("certificates", warning, "adopt at a quiet time", host=name, value=validity, level=WARNING)
+
+
+def report_line(
+    check_id: str,
+    failure: str | None = None,
+    remedy: str = "",
+    *,
+    host: str = "",
+    value: str = "",
+    level: str = ERROR,
+) -> Check:
+    """Return one line of the report, about a host or else about the cluster.
+
+    `failure` is the message of a check that fails, and None for one that passes. Only the former shows its remedy.
+    """
+    return Check(
+        host,
+        check_id,
+        ok=not failure,
+        message=failure or "",
+        reason=Reason.ADOPTION_REFUSED,
+        value=value,
+        remedy=remedy if failure else "",
+        level=level,
+        scope=HOST if host else CLUSTER,
+    )
+
+
+def abbreviated(names: Iterable[str]) -> str:
+    """Return the first few of these names and the number of the others, for a line of the report."""
     names = list(names)
-    return ", ".join(names[:SHOWN]) + (f" and {len(names) - SHOWN} more" if len(names) > SHOWN else "")
+    text = ", ".join(names[:SHOWN])
+    if len(names) > SHOWN:
+        text += f" and {len(names) - SHOWN} more"
+    return text
 
 
-def _contains(subnet: object, address: str) -> bool:
-    return is_ipv4_network(str(subnet)) and is_ipv4(address) and ipaddress.IPv4Address(address) in ipaddress.IPv4Network(str(subnet))
+def _subnet_contains(subnet: object, address: str) -> bool:
+    """Return True if both are valid IPv4 and the address lies in the subnet."""
+    if not is_ipv4_network(str(subnet)) or not is_ipv4(address):
+        return False
+    return ipaddress.IPv4Address(address) in ipaddress.IPv4Network(str(subnet))
 
 
-def _version(text: str) -> str:
-    found = VERSION.search(text.partition("@")[0].rpartition(":")[2])
+def _version_in_tag(image: str) -> str:
+    """Return the version in the tag of a container image, or in a bare tag. It is empty if there is none."""
+    without_digest = image.partition("@")[0]
+    found = VERSION.search(without_digest.rpartition(":")[2])
     return found.group() if found else ""
 
 
-def _same_healthy_etcd(inspection: HostInspection, first: HostInspection) -> bool:
-    etcd, wanted = inspection.facts.etcd, first.facts.etcd
-    return etcd is not None and wanted is not None and etcd.healthy and etcd.cluster_id == wanted.cluster_id
+def _has_same_healthy_etcd(inspection: HostInspection, first: HostInspection) -> bool:
+    """Return True if the host's etcd member is healthy and belongs to the same etcd cluster as that of `first`."""
+    etcd = inspection.facts.etcd
+    if etcd is None or first.facts.etcd is None:
+        return False
+    return etcd.healthy and etcd.cluster_id == first.facts.etcd.cluster_id
 
 
 def refusal(checks: Iterable[Check], doing: str = "adopting the cluster") -> TerminalError | None:
-    """The error that names everything that stands in the way; None: nothing does."""
+    """Return the error that names the checks that block, or None if none does."""
     failed = [check for check in checks if check.blocks]
     if not failed:
         return None

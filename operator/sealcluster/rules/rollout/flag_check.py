@@ -1,11 +1,11 @@
-"""Which of the spec's flags and feature gates the programs of the next Kubernetes version have to accept before an upgrade begins. Pure.
+"""Decide which flags and feature gates the programs of the next Kubernetes version must accept before an upgrade.
 
 kubeadm upgrades a host with the settings that the cluster has, and those of the spec follow. So both must be accepted.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -26,10 +26,11 @@ from sealcluster.rules.rollout.progress import earlier_update_failed
 CHECK_ACTION = "check-flags"
 CHECK_JOB = "ask-programs"
 MAX_STORED = 200
-"""Settings that are taken from a cluster. Its tenant controls the answers."""
+"""The most settings that are read from a cluster. There is a limit because its tenant controls the answers."""
 KUBELET_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 
-_INIT_FLAGS, _JOIN_FLAGS = (f"{document}.nodeRegistration.kubeletExtraArgs" for document in ("init", "join"))
+_INIT_FLAGS = "init.nodeRegistration.kubeletExtraArgs"
+_JOIN_FLAGS = "join.nodeRegistration.kubeletExtraArgs"
 _ETCD_FLAGS = "cluster.etcd.local.extraArgs"
 _FLAG_FIELDS = {
     "cluster.apiServer.extraArgs": "kube-apiserver",
@@ -39,86 +40,124 @@ _FLAG_FIELDS = {
     _INIT_FLAGS: "kubelet",
     _JOIN_FLAGS: "kubelet",
 }
-_GATE_FIELDS = {"cluster.featureGates": "kubeadm", "kubelet.featureGates": "kubelet", "kubeProxy.featureGates": "kube-proxy"}
+_GATE_FIELDS = {
+    "cluster.featureGates": "kubeadm",
+    "kubelet.featureGates": "kubelet",
+    "kubeProxy.featureGates": "kube-proxy",
+}
 _DROPPED_BY_UPGRADE = ("container-runtime", "pod-infra-container-image")
 """Flags that `KubeadmUpgrade` takes out of a host's `KUBELET_FLAGS`."""
 
 
 def questions(view: ClusterView) -> tuple[Question, ...]:
-    """Return what the programs have to accept; nothing unless an upgrade to another minor version is about to begin."""
+    """Return the sets of settings that the programs have to accept, each for one program.
+
+    There are none unless an upgrade to another minor version is about to begin.
+    """
     if not upgrade_is_ahead(view):
         return ()
-    found: list[Question] = []
-    running, stored = _running(view), view.cluster.stored_settings or ()
-    for settings in (running, () if set(stored) <= set(running) else stored, _wanted(view)):
-        programs = dict.fromkeys(setting.program for setting in settings)
-        found += [tuple(setting for setting in settings if setting.program == program) for program in programs]
+    running = _running_settings(view)
+    stored = view.cluster.stored_settings or ()
+    found = _by_program(running)
+    if not set(stored) <= set(running):
+        found += _by_program(stored)
+    found += _by_program(_wanted_settings(view))
     return tuple(dict.fromkeys(found))
 
 
+def _by_program(settings: Sequence[Setting]) -> list[Question]:
+    """Group the settings by their program, in the order in which the programs first appear."""
+    groups: dict[str, list[Setting]] = {}
+    for setting in settings:
+        groups.setdefault(setting.program, []).append(setting)
+    return [tuple(group) for group in groups.values()]
+
+
+def _settings_to_check(view: ClusterView) -> Iterator[Setting]:
+    """Yield the settings of all questions."""
+    for question in questions(view):
+        yield from question
+
+
 def stored_settings(view: ClusterView, documents: Mapping[str, Any]) -> tuple[Setting, ...]:
-    """Return the settings in the documents that the cluster stores, without those that the next version gets anyway."""
+    """Return the settings in the cluster's stored documents, without those that the next version gets anyway."""
     inputs = replace(cluster_inputs(view), user_documents=KubeadmDocuments())
-    _, cluster, kubelet, proxy = init_documents(inputs, node_inputs(view, able_hosts(view)[0]))
-    defaults = {(s.path, s.name) for s in _in_effect(view, {"cluster": cluster, "kubelet": kubelet, "kubeProxy": proxy}, ())}
-    found = (setting for setting in _in_effect(view, documents, ()) if (setting.path, setting.name) not in defaults)
-    return tuple(setting for setting in found if setting.name == printable(setting.name))[:MAX_STORED]
+    _, cluster, kubelet, proxy = init_documents(inputs, node_inputs(view, eligible_hosts(view)[0]))
+    default_documents = {"cluster": cluster, "kubelet": kubelet, "kubeProxy": proxy}
+    defaults = {(setting.path, setting.name) for setting in _settings_in(view, default_documents)}
+    custom = [setting for setting in _settings_in(view, documents) if (setting.path, setting.name) not in defaults]
+    return tuple(setting for setting in custom if setting.name == printable(setting.name))[:MAX_STORED]
 
 
 def lacks_stored_settings(view: ClusterView) -> bool:
-    """Return True until it is known what there is to ask."""
+    """Return True if an upgrade is about to begin and the settings that the cluster stores were not read yet."""
     return view.cluster.stored_settings is None and upgrade_is_ahead(view)
 
 
 def check_digest(view: ClusterView, asked: tuple[Question, ...]) -> str:
     """Return the identity of these questions to the programs of the images."""
-    images = sorted(revision.digest for revision in view.updates.revisions.values())
-    return digest(*images, *(digest(*(setting.key for setting in question)) for question in asked))
+    image_digests = sorted(revision.digest for revision in view.updates.revisions.values())
+    question_digests = [digest(*(setting.key for setting in question)) for question in asked]
+    return digest(*image_digests, *question_digests)
 
 
 def result(view: ClusterView) -> FlagCheck | None:
-    """Return what the programs have answered, which is empty if there is nothing to ask; None until they were asked."""
+    """Return what the programs have answered, or None until they were asked. Without questions, it is empty."""
     asked = questions(view)
     if not asked:
         return FlagCheck()
-    return view.state.flag_check if view.state.flag_check.digest == check_digest(view, asked) else None
+    recorded = view.state.flag_check
+    return recorded if recorded.digest == check_digest(view, asked) else None
 
 
-def able_hosts(view: ClusterView) -> list[HostView]:
+def eligible_hosts(view: ClusterView) -> list[HostView]:
     """Return the hosts on which the programs can be asked."""
     return [host for host in view.joined_control_plane if host.facts is not None and not host.maintenance]
 
 
 def summary(view: ClusterView) -> str:
-    """Say what is to be checked."""
-    names = list(dict.fromkeys(s.name if s.is_gate else f"--{s.name}" for question in questions(view) for s in question))
+    """Return a text for people that names the first few flags and feature gates to check."""
+    all_names = (setting.name if setting.is_gate else f"--{setting.name}" for setting in _settings_to_check(view))
+    names = list(dict.fromkeys(all_names))
     more = f" and {len(names) - 3} more" if len(names) > 3 else ""
     return f"the cluster has {', '.join(names[:3])}{more}"
 
 
 def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
-    """Yield one problem for all flags and feature gates that the programs have refused, because a condition shows only one."""
-    answered = result(view)
-    if answered is None or not answered.refused:
+    """Yield one problem for all flags and feature gates that the programs have refused.
+
+    They share a problem because a condition shows only one.
+    """
+    answers = result(view)
+    if answers is None or not answers.refused:
         return
-    refused = [setting for question in questions(view) for setting in question if setting.key in answered.refused]
-    texts = dict.fromkeys(f"{s.program} {answered.refused[s.key]} {s.title} ({s.path})" for s in refused)
-    running, wanted = (*_running(view), *(view.cluster.stored_settings or ())), _wanted(view)
+    refused = [setting for setting in _settings_to_check(view) if setting.key in answers.refused]
+    in_use = (*_running_settings(view), *(view.cluster.stored_settings or ()))
+    wanted = _wanted_settings(view)
+    refusals = []
+    remedies = []
+    for setting in refused:
+        refusals.append(f"{setting.program} {answers.refused[setting.key]} {setting.title} ({setting.path})")
+        remedies.append(_remedy(view, setting, is_in_use=setting in in_use))
     # The spec's flags for the kubelet reach only hosts that join, so one edit can remove them.
-    joining = [_remedy(view, s, is_in_use=False) for s in refused if s in wanted and s.path.endswith(_JOIN_FLAGS)]
-    remedies = dict.fromkeys([*(_remedy(view, setting, is_in_use=setting in running) for setting in refused), *joining])
-    text = f"Kubernetes {view.version} would not start: {', '.join(texts)}"
-    yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, phase=phase, remedy="; ".join(remedies), cluster=True)
+    for_new_hosts = [setting for setting in refused if setting in wanted and setting.path.endswith(_JOIN_FLAGS)]
+    remedies += [_remedy(view, setting, is_in_use=False) for setting in for_new_hosts]
+    text = f"Kubernetes {view.version} would not start: {', '.join(dict.fromkeys(refusals))}"
+    remedy = "; ".join(dict.fromkeys(remedies))
+    yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, phase=phase, remedy=remedy, cluster=True)
 
 
 def unchecked_flags(view: ClusterView) -> Iterator[str]:
     """Yield a warning for each program that has ended without accepting or refusing its settings."""
-    answered = result(view)
-    for program, error in sorted(answered.unanswered.items()) if answered is not None else ():
+    answers = result(view)
+    if answers is None:
+        return
+    for program, error in sorted(answers.unanswered.items()):
         yield f"the flags and feature gates of {program} could not be checked against {view.version}: {error}"
 
 
 def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
+    """Return what a person can do about a refused setting. It is in use if the hosts already run with it."""
     if not is_in_use:
         return f"correct {setting.name} in spec.kubeadm, or remove it"
     go_back = f"set spec.images back to {view.state.version}"
@@ -130,14 +169,15 @@ def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
 
 
 def upgrade_is_ahead(view: ClusterView) -> bool:
-    """Return True until the first control plane has the next minor version.
+    """Return True if the spec asks for a later minor version and no control plane has begun to take it.
 
-    The check never holds up the repair of a host that an update has broken. And the hosts of another tool cannot pull the programs yet.
+    It is False while a host is broken by an update, because the check must not hold up its repair. It is also False
+    while a host is foreign, because such a host cannot pull the programs yet.
     """
     wanted = version_numbers(view.version)[:2]
     if not view.initialized or wanted <= version_numbers(view.state.version)[:2]:
         return False
-    hosts = able_hosts(view)
+    hosts = eligible_hosts(view)
     if not hosts or view.updates.updating:
         return False
     if any(host.foreign or earlier_update_failed(view, host) for host in hosts):
@@ -145,38 +185,50 @@ def upgrade_is_ahead(view: ClusterView) -> bool:
     return all(version_numbers(view.version_of(host))[:2] < wanted for host in hosts)
 
 
-def _wanted(view: ClusterView) -> list[Setting]:
+def _wanted_settings(view: ClusterView) -> list[Setting]:
     """Return the settings that the spec gives to hosts. No host gets those of `kubeadm init` any more."""
-    return _in_effect(view, view.spec.kubeadm.dump(), only_on_hosts=(_INIT_FLAGS,))
+    return _settings_in(view, view.spec.kubeadm.dump(), only_on_hosts=(_INIT_FLAGS,))
 
 
-def _running(view: ClusterView) -> list[Setting]:
-    """Return the settings that the hosts have. A dry run has not accepted its spec, so that of the record is the one that runs."""
-    documents = (view.state.ran.spec or view.state.accepted).get("kubeadm", {})
-    return _in_effect(view, documents, only_on_hosts=(_INIT_FLAGS, _JOIN_FLAGS))
+def _running_settings(view: ClusterView) -> list[Setting]:
+    """Return the settings that the hosts have.
+
+    A dry run has not accepted its spec, so that of the record is the one that runs.
+    """
+    running_spec = view.state.ran.spec or view.state.accepted
+    return _settings_in(view, running_spec.get("kubeadm", {}), only_on_hosts=(_INIT_FLAGS, _JOIN_FLAGS))
 
 
-def _in_effect(view: ClusterView, documents: Mapping[str, Any], only_on_hosts: tuple[str, ...]) -> list[Setting]:
-    """Return the settings in the documents. Those in the fields `only_on_hosts` count only while a host's kubelet starts with them."""
+def _settings_in(view: ClusterView, documents: Mapping[str, Any], only_on_hosts: tuple[str, ...] = ()) -> list[Setting]:
+    """Return the flags and feature gates in kubeadm's documents.
+
+    Those in the fields `only_on_hosts` count only while a host's kubelet starts with them.
+    """
     found = []
     for field, program in _GATE_FIELDS.items():
-        gates = _pairs(field_at(documents, *field.split(".")))
-        found += [Setting(program, name, value.lower(), True, f"spec.kubeadm.{field}") for name, value in gates]
+        for name, value in _pairs(field_at(documents, *field.split("."))):
+            found.append(Setting(program, name, value.lower(), True, f"spec.kubeadm.{field}"))
     for field, program in _FLAG_FIELDS.items():
-        flags = _pairs(field_at(documents, *field.split(".")))
-        if field in only_on_hosts:
-            flags = [(name, value) for name, value in flags if _a_kubelet_keeps(view, name, value)]
-        found += [setting for name, value in flags for setting in _of_flag(program, name, value, f"spec.kubeadm.{field}")]
+        for name, value in _pairs(field_at(documents, *field.split("."))):
+            if field in only_on_hosts and not _any_kubelet_keeps(view, name, value):
+                continue
+            found += _settings_of_flag(program, name, value, f"spec.kubeadm.{field}")
     has_pinned_etcd = bool(field_at(documents, "cluster", "etcd", "local", "imageTag"))
-    return [setting for setting in found if not (has_pinned_etcd and setting.program == "etcd")]
+    if has_pinned_etcd:
+        return [setting for setting in found if setting.program != "etcd"]
+    return found
 
 
-def _a_kubelet_keeps(view: ClusterView, name: str, value: str) -> bool:
-    flags = (host.facts.kubelet_flags for host in view.hosts.values() if host.facts is not None)
-    return name not in _DROPPED_BY_UPGRADE and any(f" --{name}={value} " in f" {own} " for own in flags)
+def _any_kubelet_keeps(view: ClusterView, name: str, value: str) -> bool:
+    """Return True if the kubelet of a host has this flag now, and would still have it after the upgrade."""
+    if name in _DROPPED_BY_UPGRADE:
+        return False
+    command_lines = (host.facts.kubelet_flags for host in view.hosts.values() if host.facts is not None)
+    return any(f" --{name}={value} " in f" {command_line} " for command_line in command_lines)
 
 
-def _of_flag(program: str, name: str, value: str, path: str) -> list[Setting]:
+def _settings_of_flag(program: str, name: str, value: str, path: str) -> list[Setting]:
+    """Return a flag as one setting, or `--feature-gates` as one setting for each gate."""
     if name != GATES:
         return [Setting(program, name, value, False, path)]
     gates = (gate.partition("=") for gate in value.split(",") if gate.strip())
@@ -184,8 +236,13 @@ def _of_flag(program: str, name: str, value: str, path: str) -> list[Setting]:
 
 
 def _pairs(section: object) -> list[tuple[str, str]]:
-    """Return the names and values of a map, or of a list as in v1beta4. The API server sorts maps, so they are sorted here too."""
+    """Return the names and values of a map, or of a list as in v1beta4.
+
+    The API server sorts maps, so they are sorted here too.
+    """
     if isinstance(section, Mapping):
         return sorted((str(name), str(value)) for name, value in section.items() if value is not None)
-    entries = section if isinstance(section, (list, tuple)) else ()
-    return [(str(entry.get("name")), str(entry.get("value", ""))) for entry in entries if isinstance(entry, Mapping)]
+    if not isinstance(section, (list, tuple)):
+        return []
+    entries = [entry for entry in section if isinstance(entry, Mapping)]
+    return [(str(entry.get("name")), str(entry.get("value", ""))) for entry in entries]

@@ -1,6 +1,6 @@
-"""Work on the operating system of a host: the user's task (`spec.rollout.task`), then a reboot if the system asks for it. Pure.
+"""Decide what the rollout has to do on the operating system of a drained host.
 
-Both are steps of the rollout, on a drained host.
+It runs the user's task (`spec.rollout.task`), then reboots the host if the system asks for that.
 """
 
 from __future__ import annotations
@@ -11,61 +11,81 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 
 TASK_JOB = "os-task"
 REBOOT_JOB = "reboot"
-SHUTDOWN = 300.0
-"""Seconds within which a host goes down after the order to reboot. Otherwise the order was refused and is repeated."""
+SHUTDOWN_SECONDS = 300.0
+"""The time within which a host goes down after the order to reboot. Otherwise the order was refused and is repeated."""
 
 
-def os_work(view: ClusterView, host: HostView) -> str:
-    """Why the host has to be drained for its operating system; empty: it has not."""
+def reason_for_os_work(view: ClusterView, host: HostView) -> str | None:
+    """Return why the host has to be drained for its operating system, or None if it has not."""
     if task_due(view, host):
         return "the operating system's task has not run yet"
-    return "its operating system asks for a reboot" if _reboot_due(view, host) and not _shutdown_is_blocked(host) else ""
-
-
-def next_job(view: ClusterView, host: HostView) -> Job | None:
-    """The next job on the operating system of a drained host; None: there is none, or a reboot is under way or did not help."""
-    task, text = view.spec.rollout.task, task_text(view)
-    if task is not None and text is not None and task_due(view, host):
-        return Job(TASK_JOB, digest(text), RunCommands("/root", (text,)), duration(task.timeout).total_seconds())
-    if _reboot_due(view, host) and not _shutdown_is_blocked(host) and not rebooting(view, host) and not _rebooted(host):
-        assert host.facts is not None
-        return Job(REBOOT_JOB, _reboot_digest(host), ops.Reboot(host.facts.boot_id), timeout=60)
+    if _reboot_due(view, host) and not _shutdown_is_blocked(host):
+        return "its operating system asks for a reboot"
     return None
 
 
-def not_rebooted(view: ClusterView, host: HostView) -> str:
-    """What is missing until the host is back from its reboot."""
+def next_job(view: ClusterView, host: HostView) -> Job | None:
+    """Return the next job on the operating system of a drained host.
+
+    Return None if none is due, and also if a reboot is blocked, is under way or did not help.
+    """
+    if task_due(view, host):
+        task = view.spec.rollout.task
+        text = task_text(view)
+        assert task is not None and text is not None  # only a task with a text is due
+        return Job(TASK_JOB, digest(text), RunCommands("/root", (text,)), duration(task.timeout).total_seconds())
+    if not _reboot_due(view, host) or _shutdown_is_blocked(host):
+        return None
+    if rebooting(view, host) or _has_rebooted(host):
+        return None
+    assert host.facts is not None
+    return Job(REBOOT_JOB, _reboot_digest(host), ops.Reboot(host.facts.boot_id), timeout=60)
+
+
+def reason_to_await_reboot(view: ClusterView, host: HostView) -> Wait | None:
+    """Return what is missing until the host is back from its reboot, or None if it is back or needs no reboot."""
     if rebooting(view, host):
         return waits.for_time("it to reboot")
-    if _reboot_due(view, host) and _shutdown_is_blocked(host):
-        return waits.for_person("a program that blocks its reboot, such as a package manager (systemd-inhibit --list)", waits.OWN_HOST)
     if _reboot_due(view, host):
-        return waits.for_person("its operating system to stop asking for a reboot, because it has rebooted already", waits.OWN_HOST)
+        if _shutdown_is_blocked(host):
+            text = "a program that blocks its reboot, such as a package manager (systemd-inhibit --list)"
+        else:
+            text = "its operating system to stop asking for a reboot, because it has rebooted already"
+        return waits.for_person(text, waits.OWN_HOST)
     node = view.node(host)
-    if host.facts is None or node is None or REBOOT_JOB not in host.facts.journal:
-        return ""
-    return waits.for_health("its kubelet to report the reboot", waits.OWN_HOST) if node.boot_id not in ("", host.facts.boot_id) else ""
+    if host.facts is None or node is None:
+        return None
+    node_reports_earlier_boot = node.boot_id not in ("", host.facts.boot_id)
+    if REBOOT_JOB in host.facts.journal and node_reports_earlier_boot:
+        return waits.for_health("its kubelet to report the reboot", waits.OWN_HOST)
+    return None
 
 
 def task_text(view: ClusterView) -> str | None:
-    """Text of the task; None: there is no task, or its text is not known yet."""
+    """Return the script of the task, or None if there is no task or its ConfigMap was not read yet."""
     task = view.spec.rollout.task
-    reference = task.config_map_key_ref if task is not None else None
-    return view.config_texts.get(("ConfigMap", str(reference.name), str(reference.key))) if reference is not None else None
+    if task is None or task.config_map_key_ref is None:
+        return None
+    reference = task.config_map_key_ref
+    return view.config_texts.get(("ConfigMap", str(reference.name), str(reference.key)))
 
 
 def task_due(view: ClusterView, host: HostView) -> bool:
-    """True if the task has not run on the host yet."""
+    """Return True if there is a task and it has not run on the host yet."""
     text = task_text(view)
     return text is not None and not host.done(TASK_JOB, digest(text))
 
 
 def _reboot_due(view: ClusterView, host: HostView) -> bool:
-    return view.spec.rollout.reboot is Reboot.IF_REQUIRED and host.facts is not None and host.facts.reboot_required
+    """Return True if the spec allows reboots and the host's operating system asks for one."""
+    if view.spec.rollout.reboot is not Reboot.IF_REQUIRED:
+        return False
+    return host.facts is not None and host.facts.reboot_required
 
 
 def _shutdown_is_blocked(host: HostView) -> bool:
@@ -73,20 +93,27 @@ def _shutdown_is_blocked(host: HostView) -> bool:
 
 
 def _reboot_digest(host: HostView) -> str:
-    """Each boot is ended by at most one reboot of ours."""
+    """Return the digest of the job that ends the host's current boot, so that each boot gets at most one reboot."""
     assert host.facts is not None
     return digest(REBOOT_JOB, host.facts.boot_id)
 
 
 def rebooting(view: ClusterView, host: HostView) -> bool:
-    """True from the order to reboot until the host has gone down."""
+    """Return True from the order to reboot until the host has gone down."""
     if host.facts is None or not host.done(REBOOT_JOB, _reboot_digest(host)):
         return False
-    return 0 <= view.clock_of(host) - host.facts.journal[REBOOT_JOB].time < SHUTDOWN
+    seconds_since_order = view.clock_of(host) - host.facts.journal[REBOOT_JOB].time
+    return 0 <= seconds_since_order < SHUTDOWN_SECONDS
 
 
-def _rebooted(host: HostView) -> bool:
-    """True if we have rebooted the host since it was drained and its task ran. If it still asks for a reboot, another one would not help."""
-    if host.facts is None or host.entry is None or host.entry.drained == host.facts.boot_id:
+def _has_rebooted(host: HostView) -> bool:
+    """Return True if we have rebooted the host since it was drained and its task ran.
+
+    If it still asks for a reboot, another one would not help.
+    """
+    if host.facts is None or host.entry is None:
         return False
-    return host.facts.after(REBOOT_JOB, TASK_JOB) and host.facts.journal[REBOOT_JOB].digest != _reboot_digest(host)
+    was_drained_in_this_boot = host.entry.drained == host.facts.boot_id
+    if was_drained_in_this_boot or not host.facts.after(REBOOT_JOB, TASK_JOB):
+        return False
+    return host.facts.journal[REBOOT_JOB].digest != _reboot_digest(host)

@@ -1,4 +1,4 @@
-"""What the state record says of versions and settings, once the hosts run them."""
+"""Bring the state record up to date with the versions and settings that the hosts run."""
 
 from __future__ import annotations
 
@@ -13,44 +13,62 @@ from sealcluster.rules.rollout.progress import update_begun, waits_for_update
 
 
 def with_updates_recorded(view: ClusterView, state: StateRecord) -> StateRecord:
-    """The record with what the hosts are known to run. A host that does not answer may still run anything."""
+    """Return the record with what the hosts are known to run.
+
+    A host that does not answer may still run anything, so nothing is recorded meanwhile. If only workers in
+    maintenance do not answer, the version is recorded all the same.
+    """
     if not view.cluster.reachable:  # without the Nodes, an unreachable host does not count as joined
         return state
-    unknown = [h for h in view.desired if view.joined(h) and h.facts is None]
-    if any(h.is_control_plane or not h.maintenance for h in unknown):
+    unreachable = [host for host in view.desired if view.joined(host) and host.facts is None]
+    if any(host.is_control_plane or not host.maintenance for host in unreachable):
         return state
     state = _with_version(view, state)
-    return state if unknown else _with_settings(view, _without_passed_versions(view, _without_ended_rollout(view, state)))
+    if unreachable:
+        return state
+    state = _without_ended_rollout(view, state)
+    state = _without_passed_versions(view, state)
+    return _with_settings(view, state)
 
 
 def _with_version(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the record with the version that all control planes have reached, and at the end with its images."""
     if view.updates.outdated_control_plane:
-        return replace(state, version=reached_version(view, [h for h in view.control_plane if view.joined(h)]))
-    known = {arch: installed for arch, installed in rootfs_digests(view).items() if arch in state.rootfs}
-    return replace(state, rootfs={**state.rootfs, **known}, version=view.version)
+        joined = [host for host in view.control_plane if view.joined(host)]
+        return replace(state, version=reached_version(view, joined))
+    installed = {arch: digest for arch, digest in rootfs_digests(view).items() if arch in state.rootfs}
+    return replace(state, rootfs={**state.rootfs, **installed}, version=view.version)
 
 
-def _rollout_goes_on(view: ClusterView) -> bool:
-    return any(waits_for_update(view, h) or update_begun(view, h) for h in view.desired if view.joined(h))
+def _rollout_in_progress(view: ClusterView) -> bool:
+    """Return True if any joined host waits for its update or is being updated."""
+    joined = (host for host in view.desired if view.joined(host))
+    return any(waits_for_update(view, host) or update_begun(view, host) for host in joined)
 
 
 def _without_ended_rollout(view: ClusterView, state: StateRecord) -> StateRecord:
-    has_ended = bool(state.network_worked_before) and not _rollout_goes_on(view)
-    return replace(state, network_worked_before="") if has_ended else state
+    """Return the record without the note that the pod network worked before the rollout, once that has ended."""
+    if not state.network_worked_before or _rollout_in_progress(view):
+        return state
+    return replace(state, network_worked_before="")
 
 
 def _without_passed_versions(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the record without the versions of the upgrade path that all hosts have reached."""
     if not state.upgrade_path and not state.upgrade_start:
         return state
-    if _rollout_goes_on(view):
+    if _rollout_in_progress(view):
         return state
-    passed = version_numbers(view.version)[:2]
-    ahead = {number: image for number, image in state.upgrade_path.items() if version_numbers(f"{number}.0")[:2] > passed}
-    return replace(state, upgrade_path=ahead, upgrade_start=state.upgrade_start if view.destination else "")
+    reached = version_numbers(view.version)[:2]
+    path = state.upgrade_path
+    remaining = {minor: image for minor, image in path.items() if version_numbers(f"{minor}.0")[:2] > reached}
+    upgrade_start = state.upgrade_start if view.destination else ""
+    return replace(state, upgrade_path=remaining, upgrade_start=upgrade_start)
 
 
 def _with_settings(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the record with the spec's settings, once all hosts have them."""
     if view.updates.unconfigured:
         return state
-    known = {path: value for path, value in view.updates.spec_settings.items() if path in state.made_from}
-    return replace(state, made_from={**state.made_from, **known})
+    applied = {path: value for path, value in view.updates.spec_settings.items() if path in state.made_from}
+    return replace(state, made_from={**state.made_from, **applied})

@@ -1,4 +1,4 @@
-"""Which APIs that clients still request are gone after the upgrade that the spec asks for. Pure."""
+"""Warn of APIs that clients still request and that the upgrade to the spec's version removes."""
 
 from __future__ import annotations
 
@@ -9,25 +9,43 @@ from sealcluster.core.view import ClusterView
 
 
 def hosts_to_ask(view: ClusterView) -> list[str]:
-    """Return the control-plane hosts while the spec asks for a later minor version than the cluster has; otherwise none."""
-    is_upgrade = view.initialized and version_numbers(view.destination or view.version)[:2] > version_numbers(view.running_version)[:2]
-    return [host.name for host in view.joined_control_plane] if is_upgrade else []
+    """Return the hosts whose API servers are asked for deprecated APIs in use.
+
+    There are none unless the spec asks for a later minor version than the cluster runs.
+    """
+    if not view.initialized or _final_minor(view) <= version_numbers(view.running_version)[:2]:
+        return []
+    return [host.name for host in view.joined_control_plane]
 
 
-def not_asked_yet(view: ClusterView) -> bool:
-    """Return True until the API servers were asked. Each forgets its requests when it restarts, so that comes before the first update."""
+def must_ask_api_servers(view: ClusterView) -> bool:
+    """Return True until the API servers were asked for deprecated APIs in use.
+
+    Each forgets its requests when it restarts, so they are asked before the first update.
+    """
     return bool(hosts_to_ask(view)) and not view.cluster.deprecated_apis
 
 
 def removed_apis(view: ClusterView) -> Iterator[str]:
-    """Yield a warning for each requested API that a version on the way removes, and one for the API servers that did not tell."""
-    answers = {name: view.cluster.deprecated_apis[name] for name in hosts_to_ask(view) if name in view.cluster.deprecated_apis}
-    requested = {api for apis in answers.values() for api in apis or ()}
+    """Yield a warning for each requested API that the upgrade removes, and one for API servers without metrics."""
+    answers = view.cluster.deprecated_apis
+    asked = [name for name in hosts_to_ask(view) if name in answers]
+    requested = {api for name in asked for api in answers[name] or ()}
     for api in sorted(requested):
-        if (1, api.removed_in) <= version_numbers(view.destination or view.version)[:2]:
+        if (1, api.removed_in) <= _final_minor(view):
             yield (
-                f"Kubernetes v1.{api.removed_in} removes {api.resource} of {api.api_version}, which a client has requested: "
+                f"Kubernetes v1.{api.removed_in} removes {api.resource} of {api.api_version}, "
+                "which a client has requested: "
                 "update that client; the audit log marks its requests with k8s.io/removed-release"
             )
-    if silent := [name for name, apis in answers.items() if apis is None]:
-        yield f"requests for APIs that the upgrade removes may have gone unnoticed: no metrics from the API server on {', '.join(silent)}"
+    without_metrics = [name for name in asked if answers[name] is None]
+    if without_metrics:
+        yield (
+            "requests for APIs that the upgrade removes may have gone unnoticed: "
+            f"no metrics from the API server on {', '.join(without_metrics)}"
+        )
+
+
+def _final_minor(view: ClusterView) -> tuple[int, ...]:
+    """Return the major and minor number of the version at the end of the whole upgrade."""
+    return version_numbers(view.destination or view.version)[:2]
