@@ -1,6 +1,6 @@
-"""Preflight: report the failed checks of `rules.preflight.checks`. A host that fails is left out; the others go on.
+"""Report the failed checks of `rules.preflight.checks`, and on request install the packages that they name.
 
-On request, it installs the packages that the checks name.
+A host that fails is left out; the others go on.
 """
 
 from __future__ import annotations
@@ -19,62 +19,83 @@ ASK = ActionType("ask", "check what the images need", Stops.NOTHING)
 
 
 class Preflight(Phase):
-    """Checks of hosts that are not part of the cluster yet."""
+    """The phase that checks hosts before they become part of the cluster."""
 
     name = "preflight"
     title = "checking hosts"
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Problems, and actions for the hosts that will pass without a person."""
-        checks = [c for c in preflight(view) if c.blocks]
-        prepared = being_prepared(view, checks)
-        problems = []
-        for check in checks:
-            if check.host in prepared and check.scope != CLUSTER:
-                continue
-            concerned = view.desired if check.scope == CLUSTER or check.host not in view.hosts else (view.hosts[check.host],)
-            joining = not all(view.joined(h) for h in concerned)
-            if joining or check.reason in (Reason.HOST_OF_ANOTHER_CLUSTER, Reason.HOST_IDENTITY_CHANGED):
-                problems.append(
-                    Problem(
-                        reason=check.reason,
-                        message=f"{check.host}: {check.message}" if check.host and check.scope != CLUSTER else check.message,
-                        host=check.host if check.scope != CLUSTER else "",
-                        phase=self.name,
-                        remedy=check.remedy,
-                        cluster=check.scope == CLUSTER,
-                        excludes=True,
-                    )
-                )
-        problems += [self._duplicate(host, other) for host in view.hosts.values() if (other := _other_name(view, host)) is not None]
-        out = excluded(checks, (h.name for h in view.desired))
-        passed = sum(1 for h in view.desired if h.facts is not None and h.name not in out)
-        return PhasePlan(self._preparations(view, checks, prepared), tuple(problems), done=passed, total=len(view.desired))
+        """Report the failed checks as problems, and plan actions for the hosts that will pass without a person."""
+        failed = [check for check in preflight(view) if check.blocks]
+        prepared = being_prepared(view, failed)
+        problems = [self._problem(check) for check in failed if _is_reported(view, check, prepared)]
+        for host in view.hosts.values():
+            other = _same_machine_in_spec(view, host)
+            if other is not None:
+                problems.append(self._duplicate_machine(host, other))
+        left_out = excluded(failed, (host.name for host in view.desired))
+        passed = sum(1 for host in view.desired if host.facts is not None and host.name not in left_out)
+        actions = self._preparations(view, failed, prepared)
+        return PhasePlan(actions, tuple(problems), done=passed, total=len(view.desired))
+
+    def _problem(self, check: Check) -> Problem:
+        """Return the problem that reports a failed check."""
+        concerns_cluster = check.scope == CLUSTER
+        host = "" if concerns_cluster else check.host
+        return Problem(
+            reason=check.reason,
+            message=f"{host}: {check.message}" if host else check.message,
+            host=host,
+            phase=self.name,
+            remedy=check.remedy,
+            cluster=concerns_cluster,
+            excludes=True,
+        )
 
     def _preparations(self, view: ClusterView, checks: list[Check], hosts: frozenset[str]) -> tuple[Action, ...]:
+        """Plan for each of these hosts the installation of its missing packages, or else another observation."""
         missing = installations(view, checks) if hosts else {}
         actions = []
         for name in sorted(hosts):
             if name not in missing:
                 actions.append(Action(self.name, ASK, name, why="they declare more than the host was asked for"))
-            elif view.desired_images(view.hosts[name]):  # they may need more
-                actions.append(Action(self.name, INSTALL, name, why="preflight misses them", subject=" ".join(missing[name].packages)))
+            elif view.desired_images(view.hosts[name]):  # wait for the images, because they may need more packages
+                packages = " ".join(missing[name].packages)
+                actions.append(Action(self.name, INSTALL, name, why="preflight misses them", subject=packages))
         return tuple(actions)
 
-    def _duplicate(self, host: HostView, other: HostView) -> Problem:
+    def _duplicate_machine(self, host: HostView, other: HostView) -> Problem:
+        """Return the problem of a host whose machine is already in the cluster under another name."""
         text = f"{host.name}: the machine at {host.address} is already host {other.name}"
         return Problem(Reason.DUPLICATE_MACHINE_ID, text, host.name, self.name, excludes=True)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Install the packages. To ask a host takes nothing more: it is observed after every action."""
+        """Install the packages. `ASK` needs no work here, because a host is observed after every action."""
         if action.type is INSTALL:
             missing = installations(view, checks_of(view, view.hosts[action.host]))
             await context.executor.install(action.host, missing[action.host])
 
 
-def _other_name(view: ClusterView, host: HostView) -> HostView | None:
-    """The other host of the spec that this machine is already; None if there is none, or if it is leaving."""
-    owner = host.facts.owner if host.facts is not None and host.spec is not None else None
-    other = view.hosts.get(owner.name) if owner is not None and owner.cluster_id == view.state.cluster_id else None
-    stays = other is not None and other.name != host.name and other.entry is not None and other.spec is not None and not other.leaving
+def _is_reported(view: ClusterView, check: Check, prepared: frozenset[str]) -> bool:
+    """Return True if a failed check needs a person. Once its hosts have joined, only a wrong machine does."""
+    if check.scope != CLUSTER and check.host in prepared:
+        return False
+    concerns_one_host = check.scope != CLUSTER and check.host in view.hosts
+    concerned = (view.hosts[check.host],) if concerns_one_host else view.desired
+    if not all(view.joined(host) for host in concerned):
+        return True
+    return check.reason in (Reason.HOST_OF_ANOTHER_CLUSTER, Reason.HOST_IDENTITY_CHANGED)
+
+
+def _same_machine_in_spec(view: ClusterView, host: HostView) -> HostView | None:
+    """Return the other host of the spec as which this machine is claimed. None if there is none, or it is leaving."""
+    if host.facts is None or host.spec is None:
+        return None
+    owner = host.facts.owner
+    if owner is None or owner.cluster_id != view.state.cluster_id:
+        return None
+    other = view.hosts.get(owner.name)
+    if other is None or other.name == host.name:
+        return None
+    stays = other.entry is not None and other.spec is not None and not other.leaving
     return other if stays else None

@@ -9,10 +9,10 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.needs import COMMANDS, NAME, declared
 
 LABEL = COMMANDS
-"""Label of an image: the commands that its scripts need and do not bring, separated by spaces."""
+"""The label in which an image lists the commands that its scripts need and do not bring, separated by spaces."""
 
 OURS = frozenset(("bash", "tar", "gzip", "sha256sum", "flock", "awk", "sed", "grep", "find", "xargs", "cmp"))
-"""Needed whatever the image is."""
+"""The commands that our own scripts need, whatever the image is."""
 
 APT, DNF, ZYPPER = MANAGERS = ("apt-get", "dnf", "zypper")
 
@@ -39,17 +39,20 @@ _PACKAGES = {
     "sha256sum": ("coreutils", "coreutils", "coreutils"),
     "xargs": ("findutils", "findutils", "findutils"),
 }
-"""In the order of `MANAGERS`, unless all are named like the command."""
+"""The package that has each command, in the order of `MANAGERS`. Any other command is in a package of its own name."""
 
 
 def needed_commands(images: Sequence[ImageInfo]) -> frozenset[str]:
-    """What our scripts and those of these images need. kubeadm has a check of its own."""
+    """Return the commands that our scripts and those of these images need. kubeadm has a check of its own."""
     return OURS | declared(images, COMMANDS)
 
 
-def package_manager(facts: HostFacts) -> str:
-    """Return the package manager of the host's distribution; empty for a distribution that we do not know."""
-    return next((_MANAGER_OF[name] for name in facts.distribution if name in _MANAGER_OF), "")
+def package_manager(facts: HostFacts) -> str | None:
+    """Return the package manager of the host's distribution, or None for a distribution that we do not know."""
+    for name in facts.distribution:
+        if name in _MANAGER_OF:
+            return _MANAGER_OF[name]
+    return None
 
 
 def packages_of(commands: Iterable[str], manager: str) -> list[str]:
@@ -58,28 +61,31 @@ def packages_of(commands: Iterable[str], manager: str) -> list[str]:
     return sorted({_PACKAGES[command][column] if command in _PACKAGES else command for command in commands})
 
 
-def module_package(facts: HostFacts) -> str:
-    """Return the package with further modules for the kernel that runs; empty if the distribution has none that can be added."""
+def module_package(facts: HostFacts) -> str | None:
+    """Return the package with further modules for the running kernel, or None if the distribution has none to add."""
     if not NAME.fullmatch(facts.kernel):
-        return ""
+        return None
     if "ubuntu" in facts.distribution:
         return f"linux-modules-extra-{facts.kernel}"
-    return f"kernel-modules-extra-{facts.kernel}" if package_manager(facts) == DNF else ""
+    if package_manager(facts) == DNF:
+        return f"kernel-modules-extra-{facts.kernel}"
+    return None
 
 
 def how_to_install(commands: Sequence[str], facts: HostFacts) -> str:
-    """The remedy for a host that lacks these commands."""
+    """Return the remedy for a host that lacks these commands."""
     remedy = "install them with the distribution's package manager"
     if not commands:
         return remedy
     if manager := package_manager(facts):
         return f"{remedy}: {manager} install {' '.join(packages_of(commands, manager))} {ON_REQUEST}"
-    debian, red_hat = (" ".join(packages_of(commands, manager)) for manager in (APT, DNF))
+    debian = " ".join(packages_of(commands, APT))
+    red_hat = " ".join(packages_of(commands, DNF))
     return f"{remedy}: apt-get install {debian} (Debian, Ubuntu), or dnf install {red_hat} (Red Hat)"
 
 
 def how_to_get_modules(facts: HostFacts, *, needed: bool) -> str:
-    """Return the remedy for a host that lacks kernel modules. Only modules that are `needed` are installed on request."""
+    """Return the remedy for a host that lacks kernel modules. Only `needed` modules are installed on request."""
     manager = package_manager(facts)
     if package := module_package(facts):
         remedy = f"install the kernel's module package: {manager} install {package}"
@@ -87,7 +93,6 @@ def how_to_get_modules(facts: HostFacts, *, needed: bool) -> str:
     if manager == ZYPPER:
         return "replace kernel-default-base by the full kernel (zypper install kernel-default), and reboot"
     if manager == APT:
-        return (
-            f"boot the distribution's full kernel (apt-get install linux-image-{facts.arch}). In a container, load the modules on its host"
-        )
+        command = f"apt-get install linux-image-{facts.arch}"
+        return f"boot the distribution's full kernel ({command}). In a container, load the modules on its host"
     return "install the kernel's module package"

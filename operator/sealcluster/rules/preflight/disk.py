@@ -1,4 +1,4 @@
-"""Preflight's check of free disk space. Below its eviction threshold, the kubelet evicts pods and takes no new ones."""
+"""The preflight check of free disk space. Below its eviction threshold, the kubelet evicts pods and takes no more."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
 from sealcluster.rules.preflight.report_line import Check
 
 MIN_FREE_MIB = 2048
-"""Room for the installation itself."""
+"""The room for the installation itself."""
 REGISTRY_MIB = 300
 """What a host with the cluster's registry needs on top of that."""
 DATA = "/var/lib"
@@ -35,42 +35,75 @@ def check_disks(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator
         disk = facts.disks.get(path)
         if disk is None:
             continue
-        signals = [signal for signal, directory in _SIGNALS.items() if path == (directory if directory in facts.disks else DATA)]
+        signals = _signals_that_measure(path, facts)
         reserved = max((threshold_mib(str(thresholds.get(signal)), disk.total) for signal in signals), default=0)
-        needed = reserved + (_installation_mib(view, host) if path == DATA else 0)
-        why = f", because the kubelet evicts pods below {reserved}" if reserved else ""
-        otherwise = ", or lower evictionHard in spec.kubeadm.kubelet" if reserved else ""
+        if path == DATA:
+            check_id = "disk"
+            needed = reserved + _installation_mib(view, host)
+        else:
+            check_id = f"disk-{path.rpartition('/')[2]}"
+            needed = reserved
+        message = f"{disk.free} MiB free below {path}, {needed} needed"
+        remedy = f"free or add disk space below {path}"
+        if reserved:
+            message += f", because the kubelet evicts pods below {reserved}"
+            remedy += ", or lower evictionHard in spec.kubeadm.kubelet"
         yield Check(
-            host.name, "disk" if path == DATA else f"disk-{path.rpartition('/')[2]}", ok=disk.free >= needed,
-            reason=Reason.DISK_FULL, value=f"{disk.free} MiB", limit=f"{needed} MiB",
-            message=f"{disk.free} MiB free below {path}, {needed} needed{why}", remedy=f"free or add disk space below {path}{otherwise}",
-        )  # fmt: skip
+            host.name,
+            check_id,
+            ok=disk.free >= needed,
+            reason=Reason.DISK_FULL,
+            value=f"{disk.free} MiB",
+            limit=f"{needed} MiB",
+            message=message,
+            remedy=remedy,
+        )
+
+
+def _signals_that_measure(path: str, facts: HostFacts) -> Iterator[str]:
+    """Yield the eviction signals that measure the file system at this path."""
+    for signal, directory in _SIGNALS.items():
+        file_system = directory if directory in facts.disks else DATA
+        if file_system == path:
+            yield signal
 
 
 @lru_cache(256)
 def threshold_mib(threshold: str, total: int) -> int:
-    """Convert a threshold such as ``10%`` or ``5Gi`` to MiB of a disk with `total` MiB. The kubelet takes 100% for none."""
+    """Return a threshold such as ``10%`` or ``5Gi`` in MiB, for a disk of `total` MiB."""
     found = _THRESHOLD.fullmatch(threshold)
-    if found is None or threshold == "100%":
+    if found is None or threshold == "100%":  # the kubelet takes 100% for no threshold
         return 0
-    if found[2] == "%":
-        return int(total * float(found[1]) / 100)
-    return int(float(found[1]) * _UNITS[found[2]]) >> 20
+    number, unit = found.groups()
+    if unit == "%":
+        return int(total * float(number) / 100)
+    return int(float(number) * _UNITS[unit]) >> 20
+
+
+def kubelet_settings_of_image(view: ClusterView) -> dict[str, Any]:
+    """Return the kubelet's settings in the root file system image. There are none while the image is unknown."""
+    if view.rootfs is None:
+        return {}
+    return _parse_kubelet_settings(view.rootfs.small_files.get(KUBEADM_FILE, ""))
 
 
 @lru_cache(16)
-def image_kubelet(documents: str) -> dict[str, Any]:
-    """Return the kubelet's settings in an image's kubeadm documents. Cached: they are the same for all hosts."""
+def _parse_kubelet_settings(documents: str) -> dict[str, Any]:
+    """Return the kubelet's settings in kubeadm's documents. It is cached, because they are the same for all hosts."""
     return dict(parse_documents(documents, KUBEADM_FILE).kubelet)
 
 
 def _installation_mib(view: ClusterView, host: HostView) -> int:
-    serves = any(h.name == host.name for h in view.registry_hosts)
-    return MIN_FREE_MIB + (REGISTRY_MIB if serves else 0)
+    """Return the disk space that the installation takes on this host."""
+    is_registry_host = any(other.name == host.name for other in view.registry_hosts)
+    return MIN_FREE_MIB + (REGISTRY_MIB if is_registry_host else 0)
 
 
 def _eviction_thresholds(view: ClusterView) -> dict[str, Any]:
     """Merge evictionHard as the kubelet's configuration does: our defaults, then the image, then the spec."""
-    image = image_kubelet(view.rootfs.small_files.get(KUBEADM_FILE, "")) if view.rootfs is not None else {}
-    layers = (settings.get("evictionHard") for settings in (KUBELET_DEFAULTS, image, view.spec.kubeadm.kubelet))
-    return {signal: value for layer in layers if isinstance(layer, dict) for signal, value in layer.items()}
+    thresholds: dict[str, Any] = {}
+    for settings in (KUBELET_DEFAULTS, kubelet_settings_of_image(view), view.spec.kubeadm.kubelet):
+        layer = settings.get("evictionHard")
+        if isinstance(layer, dict):
+            thresholds.update(layer)
+    return thresholds

@@ -5,11 +5,12 @@ Each adds a line to the report only if it has found something.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
+from sealcluster.core.images import ImageInfo
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.host_removal import ours
@@ -26,100 +27,175 @@ TOOLS_SINCE = frozenset({"cp", "losetup", "mount"})
 CONTAINERD_DATA = "/var/lib/containerd/"
 
 
-def _kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Only a warning while the version is unknown, as in `sealcluster preflight` before `apply`."""
+def _check_kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that an unclaimed host has the commands that kubeadm asks for, unless an image brings them.
+
+    It is only a warning while the version is unknown, as in `sealcluster preflight` before `apply`.
+    """
     if not facts.tools_missing or ours(view, host):
         return
     images = view.desired_images(host)
-    needed = TOOLS_BEFORE | TOOLS_SINCE
-    if images:
-        needed = TOOLS_BEFORE if kubernetes_minor(view.version) < FEWER_TOOLS_SINCE else TOOLS_SINCE
-    brought = {path.rpartition("/")[2] for image in images if image.type != "application" for path in image.opaque}
-    settings = f"{view.spec.kubeadm} {' '.join(image.small_files.get(KUBEADM_FILE, '') for image in images)}".lower()
-    missing = sorted(tool for tool in (needed & facts.tools_missing) - brought if f"fileexisting-{tool}" not in settings)
+    if not images:
+        needed = TOOLS_BEFORE | TOOLS_SINCE
+    elif kubernetes_minor(view.version) < FEWER_TOOLS_SINCE:
+        needed = TOOLS_BEFORE
+    else:
+        needed = TOOLS_SINCE
+    absent = (needed & facts.tools_missing) - _file_names_in(images)
+    # The spec or an image can tell kubeadm to ignore a command, with FileExisting-NAME in ignorePreflightErrors.
+    image_settings = " ".join(image.small_files.get(KUBEADM_FILE, "") for image in images)
+    settings = f"{view.spec.kubeadm} {image_settings}".lower()
+    missing = sorted(tool for tool in absent if f"fileexisting-{tool}" not in settings)
     if missing:
         kubeadm = f"kubeadm {view.version}" if images else "kubeadm of some versions"
         yield Check(
-            host.name, "kubeadm-tools", ok=False, level=ERROR if images else WARNING, value=" ".join(missing),
+            host.name,
+            "kubeadm-tools",
+            ok=False,
+            level=ERROR if images else WARNING,
+            value=" ".join(missing),
             message=f"{kubeadm} needs commands that are missing: {', '.join(missing)}",
             remedy=how_to_install(missing, facts),
-        )  # fmt: skip
+        )
 
 
-def _swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """A warning, because most images turn swap off."""
+def _file_names_in(images: Sequence[ImageInfo]) -> set[str]:
+    """Return the names of the files, such as programs, that these images bring. Application images do not count."""
+    names: set[str] = set()
+    for image in images:
+        if image.type != "application":
+            names.update(path.rpartition("/")[2] for path in image.opaque)
+    return names
+
+
+def _check_swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Warn of swap that the spec does not allow. It is no error, because most images turn swap off."""
     if facts.swap_mib and view.spec.kubeadm.kubelet.get("failSwapOn") is not False:
+        consequence = "kubelet does not start unless the image turns swap off or allows it"
         yield Check(
-            host.name, "swap", ok=False, level=WARNING, value=f"{facts.swap_mib} MiB", limit="0 MiB",
-            message=f"{facts.swap_mib} MiB of swap are on: kubelet does not start unless the image turns swap off or allows it",
+            host.name,
+            "swap",
+            ok=False,
+            level=WARNING,
+            value=f"{facts.swap_mib} MiB",
+            limit="0 MiB",
+            message=f"{facts.swap_mib} MiB of swap are on: {consequence}",
             remedy="turn it off (swapoff -a, and in /etc/fstab), or set failSwapOn: false in spec.kubeadm.kubelet",
-        )  # fmt: skip
+        )
 
 
-def _executable(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that programs can run from the directories that the cluster uses."""
     if facts.noexec:
         directories = ", ".join(facts.noexec)
         yield Check(
-            host.name, "noexec", ok=False, value=" ".join(facts.noexec),
+            host.name,
+            "noexec",
+            ok=False,
+            value=" ".join(facts.noexec),
             message=f"programs cannot run from {directories}: the file system is mounted with noexec",
             remedy="remove noexec from that mount in /etc/fstab and remount it, or mount another file system there",
-        )  # fmt: skip
+        )
 
 
-def _data_directories(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """`kubeadm reset` empties those of etcd and the kubelet, also on workers. Images do the same with containerd's."""
-    for path in () if ours(view, host) else facts.occupied:
-        if path not in facts.leftovers:
-            directory = path.rpartition("/")[0]
-            yield Check(
-                host.name, f"data-{directory.rpartition('/')[2]}", ok=False, reason=Reason.LEFTOVERS_FOUND, value=path,
-                level=WARNING if path.startswith(CONTAINERD_DATA) else ERROR,
-                message=f"{directory} holds other data, such as {path}; the cluster needs this directory for itself",
-                remedy=f"move the data out of {directory}, or choose another machine",
-            )  # fmt: skip
+def _check_data_directories(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the data directories of etcd, the kubelet and containerd hold no other data.
+
+    `kubeadm reset` empties those of etcd and the kubelet, also on workers. Images do the same with containerd's.
+    """
+    if ours(view, host):
+        return
+    for path in facts.occupied:
+        if path in facts.leftovers:  # the check of leftovers reports it
+            continue
+        directory = path.rpartition("/")[0]
+        yield Check(
+            host.name,
+            f"data-{directory.rpartition('/')[2]}",
+            ok=False,
+            reason=Reason.LEFTOVERS_FOUND,
+            value=path,
+            level=WARNING if path.startswith(CONTAINERD_DATA) else ERROR,
+            message=f"{directory} holds other data, such as {path}; the cluster needs this directory for itself",
+            remedy=f"move the data out of {directory}, or choose another machine",
+        )
 
 
-def _name_sources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+def _check_name_resolution(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Warn if the host asks DNS before it reads /etc/hosts."""
     if facts.dns_before_hosts_file:
         names = f"{view.spec.registry.domain} and {view.spec.endpoint.domain}"
         yield Check(
-            host.name, "hosts-file", ok=False, level=WARNING, value="dns first",
+            host.name,
+            "hosts-file",
+            ok=False,
+            level=WARNING,
+            value="dns first",
             message=f"the host asks DNS before /etc/hosts, so its entries for {names} may have no effect",
             remedy="put `files` before `dns` in the line `hosts:` of /etc/nsswitch.conf",
-        )  # fmt: skip
+        )
 
 
-def _balancer_image(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    if host.is_control_plane or view.spec.endpoint.load_balancer_image or view.joined(host) or not view.desired_images(host):
+def _check_haproxy_image(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that a cluster image has haproxy, if a new worker needs it as its load balancer."""
+    if host.is_control_plane or view.spec.endpoint.load_balancer_image or view.joined(host):
         return
-    if balancer(view, host) != HAPROXY:
+    images = view.desired_images(host)
+    if not images or balancer(view, host) != HAPROXY:
         return
-    names = {name.rpartition("/")[2] for image in view.desired_images(host) for name, _ in image.registry.tags()}
-    if names and "haproxy" not in names:
-        lvscare = not facts.ipvs and any("image" in image.labels for image in view.desired_images(host))
-        yield Check(
-            host.name, "load-balancer-image", ok=False, value="no haproxy",
-            message=f"the worker needs haproxy{'' if facts.ipvs else ', because its kernel has no IPVS'}, and no cluster image has it",
-            remedy=("install the kernel's module ip_vs, or " if lvscare else "")
-            + "set spec.endpoint.loadBalancerImage to an image of haproxy that the host can pull",
-        )  # fmt: skip
+    container_images: set[str] = set()
+    for image in images:
+        container_images.update(name.rpartition("/")[2] for name, _ in image.registry.tags())
+    if not container_images or "haproxy" in container_images:
+        return
+    cause = "" if facts.ipvs else ", because its kernel has no IPVS"
+    remedy = "set spec.endpoint.loadBalancerImage to an image of haproxy that the host can pull"
+    ipvs_would_allow_lvscare = not facts.ipvs and any("image" in image.labels for image in images)
+    if ipvs_would_allow_lvscare:
+        remedy = f"install the kernel's module ip_vs, or {remedy}"
+    yield Check(
+        host.name,
+        "load-balancer-image",
+        ok=False,
+        value="no haproxy",
+        message=f"the worker needs haproxy{cause}, and no cluster image has it",
+        remedy=remedy,
+    )
 
 
-def _dual_stack(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+def _check_dual_stack(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that a new host of a dual-stack cluster has an IPv6 address and an IPv6 default route."""
     if not view.spec.network.dual_stack or view.joined(host):
         return
     if host.node_ipv6 not in facts.addresses:
-        lacks = f"{host.node_ipv6} is not an address of the host"
+        if host.node_ipv6:
+            message = f"{host.node_ipv6} is not an address of the host"
+        else:
+            message = f"the interface with {host.node_ip} has no permanent IPv6 address, which dual stack needs"
         yield Check(
-            host.name, "address-ipv6", ok=False, value=host.node_ipv6,
-            message=lacks if host.node_ipv6 else f"the interface with {host.node_ip} has no permanent IPv6 address, which dual stack needs",
+            host.name,
+            "address-ipv6",
+            ok=False,
+            value=host.node_ipv6,
+            message=message,
             remedy="give the host an IPv6 address that the other hosts reach, or name it in nodeIPv6",
-        )  # fmt: skip
+        )
     if host.entry is None and not facts.ipv6_default_route:  # routes are observed until the host is in the inventory
         yield Check(
-            host.name, "route-ipv6", ok=False, message="the host has no default route for IPv6, so it would not reach IPv6 Services",
+            host.name,
+            "route-ipv6",
+            ok=False,
+            message="the host has no default route for IPv6, so it would not reach IPv6 Services",
             remedy="add one, by router advertisements or in the host's network configuration",
-        )  # fmt: skip
+        )
 
 
-LATER_NEEDS = (_dual_stack, _kubeadm_tools, _swap, _executable, _data_directories, _name_sources, _balancer_image)
+LATER_NEEDS = (
+    _check_dual_stack,
+    _check_kubeadm_tools,
+    _check_swap,
+    _check_noexec,
+    _check_data_directories,
+    _check_name_resolution,
+    _check_haproxy_image,
+)

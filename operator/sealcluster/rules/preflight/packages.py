@@ -11,8 +11,10 @@ from sealcluster.rules.preflight.commands import module_package, package_manager
 from sealcluster.rules.preflight.report_line import CLUSTER, Check
 from sealcluster.rules.preflight.system import NOT_ASKED
 
-_OF_COMMANDS = ("tools", "kubeadm-tools")
-_OF_MODULES = "kernel-modules"
+_COMMAND_CHECKS = ("tools", "kubeadm-tools")
+"""The IDs of the checks whose value lists missing commands."""
+_MODULE_CHECK = "kernel-modules"
+"""The ID of the check whose value lists missing kernel modules."""
 
 
 def installations(view: ClusterView, checks: Iterable[Check]) -> dict[str, Installation]:
@@ -20,33 +22,49 @@ def installations(view: ClusterView, checks: Iterable[Check]) -> dict[str, Insta
 
     A host that is refused for anything else too has no entry: it may be the wrong machine, and must stay as it is.
     """
-    failed: dict[str, dict[str, Check]] = {}
-    for check in (check for check in checks if check.blocks):
+    failed_by_host: dict[str, dict[str, Check]] = {}
+    for check in checks:
+        if not check.blocks:
+            continue
         if check.scope == CLUSTER:
             return {}
-        failed.setdefault(check.host, {})[check.id] = check
+        failed_by_host.setdefault(check.host, {})[check.id] = check
     found = {}
-    for name, by_id in failed.items():
+    for name, failed in failed_by_host.items():
         facts = view.hosts[name].facts
-        if facts is not None and facts.owner is None and (installation := _mending(facts, by_id)):
+        if facts is None or facts.owner is not None:
+            continue
+        installation = _installation_for(facts, failed)
+        if installation is not None:
             found[name] = installation
     return found
 
 
 def being_prepared(view: ClusterView, checks: Iterable[Check]) -> frozenset[str]:
-    """Return the hosts that fail preflight now, and that nobody has to mend: they get packages, or another observation."""
+    """Return the hosts that fail preflight now, but need no person: they get packages, or another observation."""
     failed = [check for check in checks if check.blocks]
     installing = installations(view, failed) if view.spec.install_packages else {}
     return frozenset(installing) | {check.host for check in failed if check.id == NOT_ASKED}
 
 
-def _mending(facts: HostFacts, failed: dict[str, Check]) -> Installation | None:
+def _installation_for(facts: HostFacts, failed: dict[str, Check]) -> Installation | None:
+    """Return the installation after which all these failed checks, given by ID, would pass. None if there is none."""
     manager = package_manager(facts)
-    if not manager or failed.keys() - {*_OF_COMMANDS, _OF_MODULES}:
+    other_failures = failed.keys() - {*_COMMAND_CHECKS, _MODULE_CHECK}
+    if manager is None or other_failures:
         return None
-    commands = frozenset(command for name in _OF_COMMANDS if name in failed for command in failed[name].value.split())
-    modules = frozenset(failed[_OF_MODULES].value.split() if _OF_MODULES in failed else ())
-    for_modules = [module_package(facts)] if modules else []
-    if not all(for_modules):
-        return None
-    return Installation(manager, (*packages_of(commands, manager), *for_modules), Needs(commands, modules))
+    commands = _missing_names(failed, *_COMMAND_CHECKS)
+    modules = _missing_names(failed, _MODULE_CHECK)
+    packages = packages_of(commands, manager)
+    if modules:
+        package = module_package(facts)
+        if package is None:
+            return None
+        packages.append(package)
+    return Installation(manager, tuple(packages), Needs(commands, modules))
+
+
+def _missing_names(failed: dict[str, Check], *check_ids: str) -> frozenset[str]:
+    """Return the commands or modules that these checks report as missing."""
+    values = [failed[check_id].value for check_id in check_ids if check_id in failed]
+    return frozenset(" ".join(values).split())

@@ -13,7 +13,10 @@ CLUSTER = "cluster"
 
 
 class Check(NamedTuple):
-    """One line of the report. A tuple, because each pass makes some twenty for every host and a frozen dataclass takes twice as long."""
+    """One line of the report.
+
+    It is a tuple, because each pass makes some twenty for every host, and a frozen dataclass takes twice as long.
+    """
 
     host: str
     id: str
@@ -28,5 +31,5 @@ class Check(NamedTuple):
 
     @property
     def blocks(self) -> bool:
-        """True if it excludes the host, or blocks the whole cluster."""
+        """Return True if the check failed with an error, which excludes the host or blocks the whole cluster."""
         return not self.ok and self.level == ERROR

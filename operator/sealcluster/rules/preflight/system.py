@@ -1,6 +1,7 @@
-"""Preflight checks of the operating system: what the images declare, and what kubeadm's SystemVerification would check.
+"""Preflight checks of the operating system: what the images declare, and what kubeadm's SystemVerification checks.
 
-We switch that check off, because it fails on kernels without a configuration file. These ask the running kernel instead.
+We switch that check off, because it fails on kernels without a configuration file. These checks ask the running kernel
+instead.
 """
 
 from __future__ import annotations
@@ -16,46 +17,71 @@ from sealcluster.rules.preflight.commands import how_to_get_modules
 from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
 
 NOT_ASKED = "not-asked"
-"""ID of the check that holds a host back until it was asked for everything that the images declare."""
+"""The ID of the check that holds a host back until it was asked for everything that the images declare."""
 
 OLDEST_KERNEL = (3, 10)
 KUBELET_CONTROLLERS = {
     1: frozenset(("cpu", "cpuacct", "cpuset", "devices", "freezer", "memory", "pids")),
     2: frozenset(("cpu", "cpuset", "memory", "pids")),
 }
-"""By version of the cgroup hierarchy."""
+"""The cgroup controllers that the kubelet needs, by version of the cgroup hierarchy."""
 
 
-def _asked(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Hosts are observed before the images are known, because their architectures select the images."""
-    if host.entry is None and needs_of(view.desired_images(host)) - USUAL - facts.asked:
+def _check_fully_observed(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Hold a new host back until an observation has covered everything that the images need.
+
+    Hosts are first observed before the images are known, because their architectures select the images.
+    """
+    if host.entry is not None:
+        return
+    not_asked = needs_of(view.desired_images(host)) - USUAL - facts.asked
+    if not_asked:
         yield Check(
-            host.name, NOT_ASKED, ok=False, message="the host was not asked yet for all that the images need",
+            host.name,
+            NOT_ASKED,
+            ok=False,
+            message="the host was not asked yet for all that the images need",
             remedy="wait for its next observation",
-        )  # fmt: skip
+        )
 
 
-def _declarations(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    images = view.desired_images(host) if host.entry is None else ()
-    found = [f"{word[:80]!r} in the label {label} of {image.name}" for image in images for label, word in malformed(image)]
+def _check_declarations(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Warn a new host of needs that an image's labels declare in a form that cannot be checked."""
+    if host.entry is not None:
+        return
+    found: list[str] = []
+    for image in view.desired_images(host):
+        found += [f"{word[:80]!r} in the label {label} of {image.name}" for label, word in malformed(image)]
     if found:
         yield Check(
-            host.name, "declarations", ok=False, level=WARNING, message=f"not checked, because malformed: {', '.join(found[:5])}",
+            host.name,
+            "declarations",
+            ok=False,
+            level=WARNING,
+            message=f"not checked, because malformed: {', '.join(found[:5])}",
             remedy="in the image's labels, write plain names and absolute paths, separated by spaces",
-        )  # fmt: skip
+        )
 
 
-def _modules(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Modules that no image declares are only a warning."""
-    needed = facts.modules_missing and facts.modules_missing & declared(view.desired_images(host), MODULES)
+def _check_kernel_modules(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the host has the kernel modules. Modules that no image declares are only a warning."""
+    needed: frozenset[str] = frozenset()
+    if facts.modules_missing:
+        needed = facts.modules_missing & declared(view.desired_images(host), MODULES)
     missing = sorted(needed or facts.modules_missing)
     yield Check(
-        host.name, "kernel-modules", ok=not missing, level=ERROR if needed else WARNING, value=" ".join(missing),
-        message=f"kernel modules not found: {', '.join(missing)}", remedy=how_to_get_modules(facts, needed=bool(needed)),
-    )  # fmt: skip
+        host.name,
+        "kernel-modules",
+        ok=not missing,
+        level=ERROR if needed else WARNING,
+        value=" ".join(missing),
+        message=f"kernel modules not found: {', '.join(missing)}",
+        remedy=how_to_get_modules(facts, needed=bool(needed)),
+    )
 
 
-def _controllers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+def _check_cgroup_controllers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the host has the cgroup controllers that the kubelet and the images need."""
     if not facts.cgroup_controllers:  # they are observed until the host is in the inventory
         return
     needed = KUBELET_CONTROLLERS[facts.cgroup] | declared(view.desired_images(host), CONTROLLERS)
@@ -63,40 +89,64 @@ def _controllers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterato
     if missing:
         options = " ".join(f"cgroup_enable={name}" for name in missing)
         yield Check(
-            host.name, "cgroup-controllers", ok=False, value=" ".join(missing),
+            host.name,
+            "cgroup-controllers",
+            ok=False,
+            value=" ".join(missing),
             message=f"cgroup controllers are missing: {', '.join(missing)}",
             remedy=f"boot with the kernel parameter {options} and without cgroup_disable (on Raspberry Pi OS: "
             "/boot/firmware/cmdline.txt). A container gets its controllers from its host",
-        )  # fmt: skip
+        )
 
 
-def _kernel(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+def _check_kernel(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the kernel is new enough, and has the namespaces that pods need."""
     version = re.match(r"([0-9]+)\.([0-9]+)", facts.kernel)
     if version is not None and (int(version[1]), int(version[2])) < OLDEST_KERNEL:
         oldest = ".".join(map(str, OLDEST_KERNEL))
         yield Check(
-            host.name, "kernel", ok=False, value=facts.kernel, limit=oldest,
-            message=f"the kernel {facts.kernel} is older than {oldest}", remedy="boot a newer kernel",
-        )  # fmt: skip
+            host.name,
+            "kernel",
+            ok=False,
+            value=facts.kernel,
+            limit=oldest,
+            message=f"the kernel {facts.kernel} is older than {oldest}",
+            remedy="boot a newer kernel",
+        )
     if facts.namespaces_missing:
         yield Check(
-            host.name, "namespaces", ok=False, value=" ".join(facts.namespaces_missing),
+            host.name,
+            "namespaces",
+            ok=False,
+            value=" ".join(facts.namespaces_missing),
             message=f"the kernel lacks namespaces that pods need: {', '.join(facts.namespaces_missing)}",
             remedy="boot the distribution's own kernel, or build one with CONFIG_NAMESPACES and all its options",
-        )  # fmt: skip
+        )
 
 
-def _writable(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Paths that no image declares are only a warning."""
+def _check_writable_paths(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the paths of the installation are writable. Paths that no image declares are only a warning."""
     if not facts.read_only:
         return
     needed = facts.read_only & (OUR_PATHS | declared(view.desired_images(host), PATHS))
     paths = sorted(needed or facts.read_only)
+    who_writes = "the installation writes" if needed else "most images write"
     yield Check(
-        host.name, "writable", ok=False, level=ERROR if needed else WARNING, value=" ".join(paths),
-        message=f"{'the installation writes' if needed else 'most images write'} to what is read-only here: {', '.join(paths)}",
+        host.name,
+        "writable",
+        ok=False,
+        level=ERROR if needed else WARNING,
+        value=" ".join(paths),
+        message=f"{who_writes} to what is read-only here: {', '.join(paths)}",
         remedy="mount it writable. Systems with a read-only /usr, such as MicroOS and bootc, need an image that installs elsewhere",
-    )  # fmt: skip
+    )
 
 
-SYSTEM_CHECKS = (_modules, _asked, _declarations, _controllers, _kernel, _writable)
+SYSTEM_CHECKS = (
+    _check_kernel_modules,
+    _check_fully_observed,
+    _check_declarations,
+    _check_cgroup_controllers,
+    _check_kernel,
+    _check_writable_paths,
+)
