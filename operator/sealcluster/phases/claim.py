@@ -10,11 +10,12 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Claim, Job
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import reserved_ports
-from sealcluster.rules.firewall import before_new_hosts
+from sealcluster.rules.firewall import wait_before_claims
 from sealcluster.rules.inventory import current_entry, new_entry, with_entry
 from sealcluster.rules.preflight.checks import excluded, preflight
 
@@ -23,7 +24,10 @@ UPDATE = ActionType("update", "update its record", Stops.NOTHING)
 
 
 class ClaimHosts(Phase):
-    """The first change on a host. Once the inventory has its entry, the owner file must follow, also if the cluster is being deleted."""
+    """The phase that claims hosts, which is the first change on a host.
+
+    Once the inventory has a host's entry, the owner file must follow, also if the cluster is being deleted.
+    """
 
     name = "claim"
     title = "claiming hosts"
@@ -33,64 +37,81 @@ class ClaimHosts(Phase):
     acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Reachable hosts that passed preflight and are not ours yet, and entries of the inventory that are out of date."""
-        free = [h.name for h in view.desired if h.facts is not None and not self._claimed(view, h)]
-        out = excluded(preflight(view), free) if free else frozenset()
-        firewalls = before_new_hosts(view) if free else ""
+        """Plan the claim of each reachable host that has passed preflight, and the update of each outdated entry."""
+        reachable = [host for host in view.desired if host.facts is not None]
+        unclaimed = [host.name for host in reachable if not _is_claimed(view, host)]
+        refused: frozenset[str] = frozenset()
+        firewall_wait = None
+        if unclaimed:
+            refused = excluded(preflight(view), unclaimed)
+            firewall_wait = wait_before_claims(view)
         actions = []
         done = 0
-        for host in view.desired:
-            if host.facts is None:
-                continue
-            if self._claimed(view, host):
+        for host in reachable:
+            if _is_claimed(view, host):
                 done += 1
                 if host.entry != current_entry(view, host):
                     actions.append(Action(self.name, UPDATE, host.name, why="how to reach or clean it has changed"))
-            elif host.name not in out and not host.maintenance and not view.state.restore.running:
-                # A host that old records lack may be part of the cluster, and wait for its update.
-                waiting_for = firewalls if view.desired_images(host) else waits.CLUSTER_IMAGES
-                actions.append(Action(self.name, CLAIM, host.name, why="it belongs to no cluster", waiting_for=waiting_for))
-        left_out = sum(h.maintenance and h.name in free for h in view.desired)
-        return PhasePlan(tuple(actions), done=done, total=len(view.desired) - left_out)
-
-    @staticmethod
-    def _claimed(view: ClusterView, host: HostView) -> bool:
-        return _is_ours(view, host) and host.entry is not None
+                continue
+            if host.name in refused or host.maintenance or view.state.restore.running:
+                continue
+            # A host that old records lack may be part of the cluster, and wait for its update.
+            wait = firewall_wait if view.desired_images(host) else waits.CLUSTER_IMAGES
+            actions.append(Action(self.name, CLAIM, host.name, why="it belongs to no cluster", waiting_for=wait))
+        set_aside = sum(1 for host in view.desired if host.maintenance and host.name in unclaimed)
+        return PhasePlan(tuple(actions), done=done, total=len(view.desired) - set_aside)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Write the inventory entry by compare-and-swap, then the owner file."""
+        """Claim the host, or update its entry in the inventory."""
         host = view.hosts[action.host]
         assert host.spec is not None and host.facts is not None
         if action.type is UPDATE:
-            current = current_entry(view, host)
-            await context.executor.update_state(lambda state: with_entry(view, state, current) if host.name in state.inventory else state)
-            return
-        entry = replace(new_entry(view, host), leaving=_acknowledged_lost(view, host))
-        if view.state.inventory.get(host.name) != entry:
-            await context.executor.update_state(lambda state: with_entry(view, state, entry))
-        cluster = view.state.cluster_id
-        if _is_ours(view, host) and host.done(CLAIM_JOB, digest(cluster, host.name)):
-            # Old records only lacked its entry. Other phases begin as soon as that exists, so no job may follow it.
-            return
-        await context.executor.run(
-            host.name,
-            Job(
-                CLAIM_JOB,
-                digest(cluster, host.name),
-                Claim(cluster, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack),
-                timeout=60,
-            ),
-            reason=Reason.HOST_CHANGE_FAILED,
-        )
+            await _update_entry(context, view, host)
+        else:
+            await _claim(context, view, host)
 
 
-def _is_ours(view: ClusterView, host: HostView) -> bool:
+async def _update_entry(context: Context, view: ClusterView, host: HostView) -> None:
+    """Update the host's entry, unless it was removed from the inventory meanwhile."""
+    entry = current_entry(view, host)
+
+    def update(state: StateRecord) -> StateRecord:
+        return with_entry(view, state, entry) if host.name in state.inventory else state
+
+    await context.executor.update_state(update)
+
+
+async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
+    """Write the inventory entry by compare-and-swap, then the owner file."""
+    entry = replace(new_entry(view, host), leaving=_is_back_after_loss(view, host))
+    if view.state.inventory.get(host.name) != entry:
+        await context.executor.update_state(lambda state: with_entry(view, state, entry))
+    cluster_id = view.state.cluster_id
+    job_digest = digest(cluster_id, host.name)
+    if _has_our_owner_file(view, host) and host.done(CLAIM_JOB, job_digest):
+        # Old records only lacked its entry. Other phases begin as soon as that exists, so no job may follow it.
+        return
+    op = Claim(cluster_id, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack)
+    await context.executor.run(host.name, Job(CLAIM_JOB, job_digest, op, timeout=60), reason=Reason.HOST_CHANGE_FAILED)
+
+
+def _is_claimed(view: ClusterView, host: HostView) -> bool:
+    """Return True if both parts of the claim exist: the owner file and the entry in the inventory."""
+    return _has_our_owner_file(view, host) and host.entry is not None
+
+
+def _has_our_owner_file(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's owner file names this cluster."""
     owner = host.facts.owner if host.facts else None
     return owner is not None and owner.cluster_id == view.state.cluster_id
 
 
-def _acknowledged_lost(view: ClusterView, host: HostView) -> bool:
-    """True for a host that was acknowledged as lost and is back. It joined once and left the cluster, so it is cleaned first."""
-    gone = view.initialized and view.cluster.reachable and view.node(host) is None
-    return gone and host.entry is None and host.claimed and view.joined(host)
+def _is_back_after_loss(view: ClusterView, host: HostView) -> bool:
+    """Return True for a host that was acknowledged as lost and is back.
+
+    It has joined once and was removed from the cluster since, so it is cleaned first.
+    """
+    has_no_node = view.initialized and view.cluster.reachable and view.node(host) is None
+    if not has_no_node or host.entry is not None:
+        return False
+    return host.claimed and view.joined(host)

@@ -1,7 +1,7 @@
 """Open firewalld and ufw for the cluster, on hosts whose image leaves them on.
 
 The cluster's hosts and pods may connect to every port, so that every pod network works. Everybody else gets only the
-API servers. The rules name the hosts of the spec before these are claimed, and forget a host once it is released.
+API servers. The rules name the hosts of the spec before these are claimed, and forget a host once it is removed.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from sealcluster.core.ops import Job, OpenFirewall
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.firewall import FIREWALL, OPEN, follows, managed, outdated, public_port, rules_digest
+from sealcluster.rules.firewall import FIREWALL, OPEN, follows_cluster, managed, outdated, public_port, rules_digest
 
 SECONDS_PER_HOST = 2
-"""ufw takes one rule at a time, and rewrites all of them each time."""
+"""The time that each host adds to the job's timeout. ufw takes one rule at a time, and rewrites all rules each time."""
 
 
 class Firewall(Phase):
-    """Changing the rules disturbs no pod, so it needs no drain."""
+    """The phase that opens the hosts' firewalls. Changing the rules disturbs no pod, so it needs no drain."""
 
     name = FIREWALL
     title = "opening firewalls"
@@ -29,26 +29,33 @@ class Firewall(Phase):
     needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Hosts whose rules differ."""
-        hosts = [h for h in view.hosts.values() if managed(view, h) and follows(view, h)]
+        """Plan new rules for each host whose firewall has outdated ones."""
+        hosts = [host for host in view.hosts.values() if managed(view, host) and follows_cluster(view, host)]
+        to_update = [host for host in hosts if outdated(view, host)]
         why = "its rules differ from what the cluster's hosts need"
-        actions = tuple(Action(self.name, OPEN, h.name, why=why, job=FIREWALL) for h in hosts if outdated(view, h))
+        actions = tuple(Action(self.name, OPEN, host.name, why=why, job=FIREWALL) for host in to_update)
         return PhasePlan(actions, done=len(hosts) - len(actions), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the rules."""
         host = view.hosts[action.host]
         network = view.spec.network
-        op = OpenFirewall(view.node_addresses, network.pod_subnet, public_port(view, host), network.pod_subnet_ipv6 or "")
+        pod_subnet_ipv6 = network.pod_subnet_ipv6 or ""
+        op = OpenFirewall(view.node_addresses, network.pod_subnet, public_port(view, host), pod_subnet_ipv6)
         job = Job(FIREWALL, rules_digest(view, host), op, timeout=120 + SECONDS_PER_HOST * len(op.addresses))
         await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Also the hosts that probe this one's ports: the control plane a new host's, and new hosts the control plane's."""
+        """Return the action's host, and the hosts that probe its ports.
+
+        The control plane probes the ports of a new host, and new hosts probe those of the control plane.
+        """
         now = view()
         host = now.hosts.get(action.host)
-        if host is not None and not now.joined(host):
-            return (action.host, *(h.name for h in now.serving_control_plane))
-        if host is not None and host.was_control_plane:
-            return (action.host, *(h.name for h in now.desired if not now.joined(h)))
+        if host is None:
+            return (action.host,)
+        if not now.joined(host):
+            return (action.host, *(other.name for other in now.serving_control_plane))
+        if host.was_control_plane:
+            return (action.host, *(other.name for other in now.desired if not now.joined(other)))
         return (action.host,)

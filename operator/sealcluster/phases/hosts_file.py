@@ -1,7 +1,8 @@
-"""Keep our block of /etc/hosts right on every host, for as long as the cluster exists. A reboot may rewrite the file.
+"""Reconcile our block of /etc/hosts on every host, for as long as the cluster exists. A reboot may rewrite the file.
 
-Before a host has joined, the control plane's name points to a healthy control-plane host. Then it points to the host's own load balancer
-or API server. The join itself makes that change where it can, so that kubelet and kube-proxy need no restart.
+Before a host has joined, the control plane's name points to a healthy control-plane host. Then it points to the host's
+own load balancer or API server. The join itself makes that change where it can, so that kubelet and kube-proxy need no
+restart.
 """
 
 from __future__ import annotations
@@ -19,13 +20,16 @@ WRITE = ActionType("write", "write /etc/hosts", Stops.NOTHING)
 
 
 class HostsFile(Phase):
-    """Entries for the cluster's registry and for the API."""
+    """The phase that writes the entries for the cluster's registry and for the API into /etc/hosts."""
 
     name = "hosts-file"
     title = "writing /etc/hosts"
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Claimed hosts whose block differs. Those that are being replaced may still pull images from a registry that moves."""
+        """Plan a new block for each claimed host whose entries differ.
+
+        That includes hosts that are being replaced, because they may still pull images from a registry that moves.
+        """
         actions = []
         done = 0
         hosts = (*view.desired, *view.to_be_replaced)
@@ -41,5 +45,6 @@ class HostsFile(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the block."""
         entries = hosts_entries(view, view.hosts[action.host])
-        job = Job(HOSTS_JOB, digest(hosts_block(entries)), WriteHosts(entries, str(view.spec.endpoint.domain)), timeout=60)
+        op = WriteHosts(entries, str(view.spec.endpoint.domain))
+        job = Job(HOSTS_JOB, digest(hosts_block(entries)), op, timeout=60)
         await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED)

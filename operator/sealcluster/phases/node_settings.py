@@ -1,4 +1,4 @@
-"""Keep labels and taints of Nodes as the spec has them."""
+"""Reconcile the labels and taints of Nodes with the spec."""
 
 from __future__ import annotations
 
@@ -12,12 +12,14 @@ from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 UPDATE = ActionType("update", "update labels and taints", Stops.NOTHING)
 
 Taint = tuple[str, str, str]
+"""The key, value and effect of a taint. Key and effect identify it."""
 
 
 class NodeSettings(Phase):
-    """Labels and taints that were removed from the spec are removed from the Node. Those that others set are left alone.
+    """The phase that sets the labels and taints of the spec on the Nodes.
 
-    An annotation of the Node records which ones are ours.
+    Those that were removed from the spec are removed from the Node, and those that others have set are left alone. An
+    annotation of the Node records which ones are ours.
     """
 
     name = "node-settings"
@@ -26,7 +28,7 @@ class NodeSettings(Phase):
     changes_nodes = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Nodes that differ from the spec."""
+        """Plan an update of each Node whose labels or taints differ from the spec."""
         actions = []
         done = 0
         for host in view.desired:
@@ -40,37 +42,59 @@ class NodeSettings(Phase):
         return PhasePlan(tuple(actions), done=done, total=len(view.desired))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One patch."""
+        """Update the Node's labels and taints with one patch."""
         host = view.hosts[action.host]
         node = view.node(host)
         assert host.spec is not None and node is not None
-        labels: dict[str, str | None] = dict.fromkeys(node.our_labels - host.spec.labels.keys())
-        await context.executor.workload.patch_node(host.name, {**labels, **host.spec.labels}, wanted_taints(view, host, node))
+        obsolete = node.our_labels - host.spec.labels.keys()
+        labels: dict[str, str | None] = dict.fromkeys(obsolete)  # None deletes a label
+        labels.update(host.spec.labels)
+        await context.executor.workload.patch_node(host.name, labels, wanted_taints(view, host, node))
 
 
 def _differs(view: ClusterView, host: HostView, node: NodeFacts) -> bool:
+    """Return True if the Node's labels or taints, or its record of which are ours, differ from the spec."""
     if host.spec is None:
         return False
-    if node.our_labels != host.spec.labels.keys() or any(node.labels.get(k) != v for k, v in host.spec.labels.items()):
+    if node.our_labels != host.spec.labels.keys():
+        return True
+    if any(node.labels.get(key) != value for key, value in host.spec.labels.items()):
         return True
     wanted = wanted_taints(view, host, node)
     if wanted is None:
         return False
-    keys = frozenset((key, effect) for key, _, effect in wanted)
-    present = {t for t in node.taints if (t[0], t[2]) in keys | (node.our_taints or frozenset()) or t[0] in CONTROL_PLANE_TAINTS}
-    return present != set(wanted) or node.our_taints != keys
+    wanted_ids = frozenset(_taint_id(taint) for taint in wanted)
+    managed_ids = wanted_ids | (node.our_taints or frozenset())
+    present = {taint for taint in node.taints if _taint_id(taint) in managed_ids or _is_control_plane_taint(taint)}
+    return present != set(wanted) or node.our_taints != wanted_ids
 
 
 def wanted_taints(view: ClusterView, host: HostView, node: NodeFacts) -> tuple[Taint, ...] | None:
-    """Taints that the Node must have, the control plane's own included; None if the spec names none and we never set any.
+    """Return the taints that the Node must have, including that of the control plane.
 
-    An empty list in the spec means no taint at all. A list without the control plane's taint adds to that taint, as it does when the host joins.
+    Return None if the spec names none and we never set any. An empty list in the spec means no taint at all. A list
+    without the control plane's taint adds to that taint, as it does when the host joins.
     """
     assert host.spec is not None
     if host.spec.taints is None and node.our_taints is None:
         return None
-    own = tuple((t.key, t.value, str(t.effect)) for t in host.spec.taints or ())
-    if host.spec.taints == () or not host.spec.is_control_plane or len(view.desired) == 1:
-        return own
-    kubeadms = tuple(t for t in node.taints if t[0] in CONTROL_PLANE_TAINTS) or ((CONTROL_PLANE_TAINTS[0], "", "NoSchedule"),)
-    return (*(t for t in kubeadms if (t[0], t[2]) not in {(key, effect) for key, _, effect in own}), *own)
+    of_spec = tuple((taint.key, taint.value, str(taint.effect)) for taint in host.spec.taints or ())
+    runs_workloads = host.spec.taints == () or not host.spec.is_control_plane or len(view.desired) == 1
+    if runs_workloads:
+        return of_spec
+    of_kubeadm = [taint for taint in node.taints if _is_control_plane_taint(taint)]
+    if not of_kubeadm:
+        of_kubeadm = [(CONTROL_PLANE_TAINTS[0], "", "NoSchedule")]
+    overridden = {_taint_id(taint) for taint in of_spec}
+    kept = [taint for taint in of_kubeadm if _taint_id(taint) not in overridden]
+    return (*kept, *of_spec)
+
+
+def _taint_id(taint: Taint) -> tuple[str, str]:
+    key, _, effect = taint
+    return key, effect
+
+
+def _is_control_plane_taint(taint: Taint) -> bool:
+    key, _, _ = taint
+    return key in CONTROL_PLANE_TAINTS

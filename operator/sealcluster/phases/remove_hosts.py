@@ -1,12 +1,12 @@
-"""Remove hosts: cordon, drain, release (load balancers, registry, etcd), clean, verify, forget.
+"""Remove hosts: cordon, drain, detach from load balancers, registry and etcd, clean, verify, and unclaim.
 
-A lost host is released only when a person acknowledges the loss; its pods and volumes are then freed, and its etcd member and its Node removed.
-Until the first of these steps begins, the host can be put back into the spec at no cost. From then on it is removed even if it comes back
-into the spec.
+A lost host is removed only when a person acknowledges the loss. Its pods and volumes are then freed, and its etcd
+member and its Node deleted. Until the first of these steps begins, the host can be put back into the spec at no cost.
+From then on it is removed even if it comes back into the spec.
 
-A host whose Node was deleted, such as with kubectl, leaves in the same way and joins again. A running kubelet does not register its Node again. A
-restarted one does, but the Node then gets another pod network than the host's bridge has, and its new pods fail. So that host joins again too,
-unless it has booted since.
+A host whose Node was deleted, such as with kubectl, leaves in the same way and joins again. A running kubelet does not
+register its Node again. A restarted one does, but the Node then gets another pod network than the host's bridge has,
+and its new pods fail. So that host joins again too, unless it has booted since.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
@@ -37,19 +38,19 @@ from sealcluster.rules.host_removal import (
     ETCD_JOBS,
     PATIENCE,
     REMOVE_MEMBER,
-    acknowledged,
-    lost,
+    acknowledged_lost,
+    leftovers_problem,
+    lost_host_problem,
     member_of,
-    not_clean,
     ours,
     out_of_reach,
-    released,
+    with_host_removed,
 )
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, with_acknowledgement_served
 from sealcluster.rules.lost_claims import with_lost_claims, without_settled_claims
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
-from sealcluster.rules.removal_guards import Guard, no_longer_used, reason_to_stay, replacement_joined
+from sealcluster.rules.removal_guards import clients_guard, reason_to_stay, replacement_guard
 
 BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
 REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS)
@@ -59,30 +60,33 @@ CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
 FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
 FORGET_CLAIMS = ActionType("forget-claims", "forget claims of lost hosts", Stops.NOTHING)
 DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
-RELEASE = ActionType("release", "release the host", Stops.PODS)
+UNCLAIM = ActionType("release", "release the host", Stops.PODS)
 
 NODE_MISSING = 3
-"""Observations without its Node after which a host leaves and joins again."""
+"""The number of observations without its Node after which a host leaves and joins again."""
 NODE_MISSING_FOR = 180.0
-"""Seconds that must pass too. A kubelet that is just starting registers its Node earlier."""
+"""The seconds that must pass too. A kubelet that is just starting registers its Node earlier."""
 NODE_REGISTERED_WITHIN = 20.0
-"""Seconds after which a missing Node counts as deleted. From v1.34, `kubeadm join` ends before kubelet has registered the Node."""
+"""The seconds after which a missing Node counts as deleted.
+
+From v1.34, `kubeadm join` ends before kubelet has registered the Node.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """The next action for one leaving host and what it waits for, or the problem that prevents it."""
+    """The next action for one leaving host, and what it waits for."""
 
-    kind: ActionType = BEGIN
-    waiting_for: str = ""
+    kind: ActionType
+    waiting_for: str | None = None
     waiting_on: str = ""
+    """The host that must act first, where one is known."""
     on: str = ""
-    """Host on which it runs; empty: the leaving host itself."""
-    problem: Problem | None = None
+    """The host on which it runs. If it is empty, that is the leaving host itself."""
 
 
 class RemoveHosts(Phase):
-    """Hosts that were removed from the spec, whose role changed, or whose Node was deleted."""
+    """The phase that removes hosts that have left the spec, whose role changed, or whose Node was deleted."""
 
     name = "remove-hosts"
     title = "removing hosts"
@@ -93,156 +97,215 @@ class RemoveHosts(Phase):
     exclusive_jobs = frozenset({CLEAN_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The next step of each leaving host. etcd members are removed one at a time."""
+        """Plan the next step of each leaving host, and the rejoin of each host whose Node was deleted."""
+        actions, problems = self._plan_removals(view)
+        without_node = _hosts_with_deleted_node(view)
+        if without_node:
+            rejoins, rejoin_problems = self._plan_rejoins(view, without_node)
+            actions += rejoins
+            problems += rejoin_problems
+        has_settled_claims = without_settled_claims(view, view.state).lost_claims != view.state.lost_claims
+        if has_settled_claims:
+            why = "they were deleted, or their host is back"
+            actions.append(Action(self.name, FORGET_CLAIMS, why=why, housekeeping=True))
+        return PhasePlan(tuple(actions), tuple(problems), done=0, total=len(view.leaving) + len(without_node))
+
+    def _plan_removals(self, view: ClusterView) -> tuple[list[Action], list[Problem]]:
+        """Plan the next step of each leaving host.
+
+        Drains count against maxUnavailable, and etcd members are removed one at a time.
+        """
         actions: list[Action] = []
         problems: list[Problem] = []
-        busy = unavailable_hosts(view, *set_aside(view))
+        unavailable = unavailable_hosts(view, *set_aside(view))
         for host in view.leaving:
-            gone = out_of_reach(host) and acknowledged(view, host)
-            if out_of_reach(host) and not gone:
-                problems.append(lost(view, host, self.name))
+            is_lost = acknowledged_lost(view, host)
+            if out_of_reach(host) and not is_lost:
+                problems.append(lost_host_problem(view, host, self.name))
                 continue
-            if host.facts is None and not gone:
+            if host.facts is None and not is_lost:  # it was not observed yet
                 continue
-            step = self._next(view, host, gone=gone)
-            if step.problem is not None:
-                problems.append(step.problem)
+            step = self._next_step(view, host, is_lost=is_lost)
+            if isinstance(step, Problem):
+                problems.append(step)
                 continue
-            waiting_for = step.waiting_for
-            if step.kind in (BEGIN, CORDON, DRAIN) and not waiting_for and view.node(host) is not None and not gone:
-                waiting_for = reason_not_to_drain(view, host, busy)
-                busy |= {} if waiting_for else {host.name: None}
-            if step.kind is REMOVE_MEMBER and not waiting_for:
-                waiting_for = self._etcd_busy(view, host, actions, step.on)
-            actions.append(
-                Action(
-                    self.name,
-                    step.kind,
-                    step.on or host.name,
-                    why=self._why(view, host),
-                    waiting_for=waiting_for,
-                    waiting_on=step.waiting_on,
-                    subject=host.name if step.kind is REMOVE_MEMBER else "",
-                    gated=step.kind in (CORDON, DRAIN),
-                    watch=(host.name,),
-                    job=CLEAN_JOB if step.kind is CLEAN else "",
-                )
-            )
-        deleted = _deleted_nodes(view)
-        if deleted:
-            self._rejoin(view, deleted, actions, problems)
-        actions += self._forget_claims(view)
-        return PhasePlan(tuple(actions), tuple(problems), done=0, total=len(view.leaving) + len(deleted))
+            wait = step.waiting_for
+            leads_to_drain = step.kind in (BEGIN, CORDON, DRAIN) and not is_lost
+            if not wait and leads_to_drain and view.node(host) is not None:
+                wait = reason_not_to_drain(view, host, unavailable)
+                if not wait:
+                    unavailable[host.name] = None
+            if not wait and step.kind is REMOVE_MEMBER:
+                wait = self._wait_for_etcd_changes(view, host, actions, step.on)
+            actions.append(self._action(view, host, replace(step, waiting_for=wait)))
+        return actions, problems
 
-    def _forget_claims(self, view: ClusterView) -> list[Action]:
-        is_settled = without_settled_claims(view, view.state).lost_claims != view.state.lost_claims
-        return [Action(self.name, FORGET_CLAIMS, why="they were deleted, or their host is back", housekeeping=True)] if is_settled else []
+    def _action(self, view: ClusterView, host: HostView, step: Step) -> Action:
+        """Return the action that takes this step of the host's removal."""
+        return Action(
+            self.name,
+            step.kind,
+            step.on or host.name,
+            why=self._why_it_leaves(view, host),
+            waiting_for=step.waiting_for,
+            waiting_on=step.waiting_on,
+            subject=host.name if step.kind is REMOVE_MEMBER else "",
+            gated=step.kind in (CORDON, DRAIN),
+            watch=(host.name,),
+            job=CLEAN_JOB if step.kind is CLEAN else "",
+        )
 
     @staticmethod
-    def _why(view: ClusterView, host: HostView) -> str:
+    def _why_it_leaves(view: ClusterView, host: HostView) -> str:
+        """Return the reason for the host's removal, for people who read the plan."""
         if host.spec is None:
             return "it was removed from the spec"
         if host.is_control_plane != host.was_control_plane:
             return "its role changed"
-        deleted = (host.node_missing or host.node_replaced) and view.joined(host)
-        return "its Node was deleted" if deleted else "its removal has begun"
+        lacks_its_node = host.node_missing or host.node_replaced
+        if lacks_its_node and view.joined(host):
+            return "its Node was deleted"
+        return "its removal has begun"
 
-    def _rejoin(self, view: ClusterView, deleted: list[HostView], actions: list[Action], problems: list[Problem]) -> None:
-        """Hosts whose Node was deleted: control-plane hosts one at a time, workers as many as may be unavailable."""
-        not_joined = [h for h in view.hosts.values() if h.spec is not None and (h.leaving or not view.joined(h))]
-        control_plane = [h.name for h in not_joined if h.is_control_plane]
-        workers = [h.name for h in not_joined if not h.is_control_plane and not view.failing(h)]
-        for host in deleted:
-            refusal = reason_not_to_remove(etcd_state(view), host.name) if host.is_control_plane else ""
+    def _plan_rejoins(self, view: ClusterView, hosts: list[HostView]) -> tuple[list[Action], list[Problem]]:
+        """Plan that these hosts, whose Nodes were deleted, leave the cluster and join it again.
+
+        Control-plane hosts do so one at a time, and of the workers as many as may be unavailable.
+        """
+        actions: list[Action] = []
+        problems: list[Problem] = []
+        in_spec = (host for host in view.hosts.values() if host.spec is not None)
+        to_join = [host for host in in_spec if host.leaving or not view.joined(host)]
+        control_plane_ahead = [host.name for host in to_join if host.is_control_plane]
+        workers_ahead = [host.name for host in to_join if not host.is_control_plane and not view.failing(host)]
+        for host in hosts:
+            refusal = reason_not_to_remove(etcd_state(view), host.name) if host.is_control_plane else None
             if refusal:
                 problems.append(self._cannot_rejoin(view, host, refusal))
                 continue
             text = f"the Node of {host.name} was deleted; the host leaves the cluster and joins it again"
-            problems.append(Problem(Reason.NODES_NOT_READY, text, host.name, self.name, "no action needed", terminal=False))
-            if not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR:
+            remedy = "no action needed"
+            problems.append(Problem(Reason.NODES_NOT_READY, text, host.name, self.name, remedy, terminal=False))
+            may_still_register = not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR
+            if may_still_register:
                 continue
-            busy, limit = (control_plane, 1) if host.is_control_plane else (workers, max(1, max_unavailable(view)))
-            waiting_for = self._blind(view, host) or (waits.join(view.hosts[busy[0]]) if len(busy) >= limit else "")
-            busy.append(host.name)
-            actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=waiting_for))
+            ahead = control_plane_ahead if host.is_control_plane else workers_ahead
+            limit = 1 if host.is_control_plane else max(1, max_unavailable(view))
+            wait = self._wait_until_observable(view, host)
+            if wait is None and len(ahead) >= limit:
+                wait = waits.join(view.hosts[ahead[0]])
+            ahead.append(host.name)
+            actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=wait))
+        return actions, problems
 
     def _cannot_rejoin(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
+        """Return the problem of a control-plane host that has lost its Node, and whose member etcd cannot spare."""
         problem = self._quorum_at_risk(view, host, refusal)
-        remedy = f"{problem.remedy}: {host.name} then leaves the cluster and joins it again by itself"
         if len(view.control_plane) == 1:
-            remedy = (
-                f"reboot {host.name}, so that its kubelet registers a new Node, or add a control-plane host: {host.name} then joins again"
-            )
-        return replace(problem, message=f"the Node of {host.name} was deleted, and the host cannot join again: {refusal}", remedy=remedy)
+            reboot = f"reboot {host.name}, so that its kubelet registers a new Node"
+            remedy = f"{reboot}, or add a control-plane host: {host.name} then joins again"
+        else:
+            remedy = f"{problem.remedy}: {host.name} then leaves the cluster and joins it again by itself"
+        message = f"the Node of {host.name} was deleted, and the host cannot join again: {refusal}"
+        return replace(problem, message=message, remedy=remedy)
 
-    def _etcd_busy(self, view: ClusterView, host: HostView, planned: list[Action], on: str) -> str:
-        """etcd's members change one at a time: by a removal here, a join of ours, or a join that an earlier operator began."""
-        if any(a.type is REMOVE_MEMBER and not a.waiting_for for a in planned):
+    def _wait_for_etcd_changes(self, view: ClusterView, host: HostView, planned: list[Action], on: str) -> str | None:
+        """Return the wait for another change of etcd's members, or None if the host's member can be removed now.
+
+        The members change one at a time: by a removal here, a join of ours, or a join that an earlier operator began.
+        """
+        if any(action.type is REMOVE_MEMBER and not action.waiting_for for action in planned):
             return waits.for_time("the removal of another etcd member")
-        mine = self.key(on, REMOVE_MEMBER, host.name)
-        if any(a.key != mine and (a.phase == JOIN_CONTROL_PLANE or a.type is REMOVE_MEMBER) for a in view.running.values()):
-            return waits.for_time("another etcd change")
-        busy = next((h.name for h in view.hosts.values() if h.is_control_plane and running_job(h, *ETCD_JOBS)), "")
-        if busy:
-            return waits.etcd_change(busy)
+        own_key = self.key(on, REMOVE_MEMBER, host.name)
+        for action in view.running.values():
+            changes_members = action.phase == JOIN_CONTROL_PLANE or action.type is REMOVE_MEMBER
+            if changes_members and action.key != own_key:
+                return waits.for_time("another etcd change")
+        for other in view.hosts.values():
+            if other.is_control_plane and running_job(other, *ETCD_JOBS):
+                return waits.etcd_change(other.name)
         holder = unreachable_holder(view)
-        return waiting_for_holder(holder) if holder and holder != host.name else ""
+        if holder and holder != host.name:
+            return waiting_for_holder(holder)
+        return None
 
-    def _next(self, view: ClusterView, host: HostView, *, gone: bool) -> Step:
+    def _next_step(self, view: ClusterView, host: HostView, *, is_lost: bool) -> Step | Problem:
+        """Return the next step of the host's removal, or the problem that prevents it."""
         assert host.entry is not None
-        if refusal := "" if gone else reason_to_stay(view, host):
+        refusal = None if is_lost else reason_to_stay(view, host)
+        if refusal:
             remedy = "put its entry in spec.hosts back as it was"
-            return Step(problem=Problem(Reason.ADOPTION_REFUSED, f"{host.name} is not reset: {refusal}", host.name, self.name, remedy))
-        blind = self._blind(view, host)
-        if blind:
-            return Step(CLEAN if host.entry.leaving else BEGIN, blind)
-        member = member_of(view, host)
-        if member is not None and view.initialized:
+            message = f"{host.name} is not reset: {refusal}"
+            return Problem(Reason.ADOPTION_REFUSED, message, host.name, self.name, remedy)
+        wait = self._wait_until_observable(view, host)
+        if wait is not None:
+            return _waiting_step(host, wait)
+        member = member_of(view, host) if view.initialized else None
+        has_member = member is not None
+        if member is not None:
             refusal = reason_not_to_remove(etcd_state(view), member.name)
             if refusal:
-                return Step(problem=self._quorum_at_risk(view, host, refusal))
-        if not gone and ours(view, host):
-            return self._held_by_data(view, host) or self._next_reachable(view, host, has_member=member is not None)
+                return self._quorum_at_risk(view, host, refusal)
+        if not is_lost and ours(view, host):
+            held = self._held_by_data(view, host)
+            if held is not None:
+                return held
+            return self._next_step_of_live_host(view, host, has_member=has_member)
         if not host.entry.leaving:
             return Step(BEGIN)
-        if gone:
-            return self._next_lost(view, host, has_member=member is not None)
-        if member is not None and view.initialized:
+        if is_lost:
+            return self._next_step_of_lost_host(view, host, has_member=has_member)
+        return self._next_step_of_cleaned_host(view, host, has_member=has_member)
+
+    def _next_step_of_cleaned_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
+        """Return the next step for a host that answers and no longer has our owner file."""
+        if has_member:
             return self._remove_member(view)
         if view.node(host) is not None:
             return Step(DELETE_NODE)
-        job = running_job(host)
-        return Step(RELEASE, waits.for_time(f"its job {job} to end") if job else "", problem=not_clean(view, host, self.name))
+        problem = leftovers_problem(view, host, self.name)
+        if problem is not None:
+            return problem
+        if job := running_job(host):
+            return Step(UNCLAIM, waits.for_time(f"its job {job} to end"))
+        return Step(UNCLAIM)
 
-    def _next_lost(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
-        """The host's loss is acknowledged. Its workloads come first, because a change of etcd's members may have to wait for minutes."""
+    def _next_step_of_lost_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
+        """Return the next step for a host whose loss is acknowledged.
+
+        Its workloads come first, because a change of etcd's members may have to wait for minutes.
+        """
         node = view.node(host)
         if node is not None and all(key != OUT_OF_SERVICE for key, _, _ in node.taints):
             return Step(FREE)
-        if has_member and view.initialized:
+        if has_member:
             return self._remove_member(view)
-        is_known = not view.initialized or host.name in view.cluster.local_volumes
-        return Step(RELEASE if node is None else DELETE_NODE, "" if is_known else waits.for_time("a look at its volumes"))
+        kind = UNCLAIM if node is None else DELETE_NODE
+        if _volumes_are_unknown(view, host):
+            return Step(kind, waits.for_time("a look at its volumes"))
+        return Step(kind)
 
-    def _held_by_data(self, view: ClusterView, host: HostView) -> Step | None:
-        """Return the step of a host whose volumes keep it from going on; None if they do not."""
+    def _held_by_data(self, view: ClusterView, host: HostView) -> Step | Problem | None:
+        """Return the waiting step or the problem of a host whose volumes hold its removal up. None if they do not."""
         assert host.entry is not None
-        if view.initialized and host.name not in view.cluster.local_volumes:
-            return Step(CLEAN if host.entry.leaving else BEGIN, waits.for_time("a look at its PersistentVolumes"))
+        if _volumes_are_unknown(view, host):
+            return _waiting_step(host, waits.for_time("a look at its PersistentVolumes"))
         problem = data_in_the_way(view, host, self.name)
         if problem is None and not host.entry.leaving:
-            problem = missing_acknowledgement(view, host, self.name)
-        return None if problem is None else Step(problem=problem)
+            return missing_acknowledgement(view, host, self.name)
+        return problem
 
-    def _next_reachable(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
-        """The host answers and is ours."""
+    def _next_step_of_live_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
+        """Return the next step for a host that answers and still belongs to this cluster."""
         assert host.entry is not None
-        initialising = self._initialising(view, host)
-        guard = Guard(initialising)
-        if not initialising and not (host.entry.leaving and cordoned(view, host)):  # updates wait for a drain, and new hosts for updates
-            guard = replacement_joined(view, host)
-        if guard.text:
-            return Step(CLEAN if host.entry.leaving else BEGIN, *guard)
+        wait = self._wait_for_init(view, host)
+        if wait is not None:
+            return _waiting_step(host, wait)
+        # A drain that has begun must not wait for new hosts: they wait for updates, and updates wait for the drain.
+        drain_has_begun = host.entry.leaving and cordoned(view, host)
+        guard = None if drain_has_begun else replacement_guard(view, host)
+        if guard is not None:
+            return _waiting_step(host, guard.wait, waiting_on=guard.host)
         if not host.entry.leaving:
             return Step(BEGIN)
         node = view.node(host)
@@ -250,61 +313,78 @@ class RemoveHosts(Phase):
             return Step(CORDON)
         if node is not None and host.name not in view.drained:
             return Step(DRAIN)
-        guard = no_longer_used(view, host)
-        if guard.text:
-            return Step(CLEAN, *guard)
-        job = running_job(host, *ETCD_JOBS) if host.was_control_plane else ""
+        guard = clients_guard(view, host)
+        if guard is not None:
+            return Step(CLEAN, guard.wait, waiting_on=guard.host)
+        job = running_job(host, *ETCD_JOBS) if host.was_control_plane else None
         if job and view.initialized:
             return Step(CLEAN, waits.for_time(f"its job {job} to end"))
-        return self._remove_member(view) if has_member and view.initialized else Step(CLEAN)
+        if has_member:
+            return self._remove_member(view)
+        return Step(CLEAN)
 
     @staticmethod
-    def _initialising(view: ClusterView, host: HostView) -> str:
-        """A cluster that is just being created is not undone: it is recorded, then others join, then this host leaves."""
+    def _wait_for_init(view: ClusterView, host: HostView) -> Wait | None:
+        """Return the wait for the cluster's creation, if this host is creating it. Else return None.
+
+        A cluster that is just being created is not undone: it is recorded, then others join, then this host leaves.
+        """
         record = view.state.init
         if view.initialized or record.host != host.name:
-            return ""
+            return None
         if running_job(host, INIT_JOB):
             return waits.for_time("kubeadm init to end")
-        succeeded = host.done(INIT_JOB, init_digest(view.state.cluster_id, record.attempt))
-        return waits.for_step("the new cluster to be recorded", "init-control-plane") if succeeded else ""
+        if host.done(INIT_JOB, init_digest(view.state.cluster_id, record.attempt)):
+            return waits.for_step("the new cluster to be recorded", "init-control-plane")
+        return None
 
     @staticmethod
     def _remove_member(view: ClusterView) -> Step:
+        """Return the step that removes an etcd member. It runs on a healthy control-plane host."""
         assert view.leader is not None
         return Step(REMOVE_MEMBER, on=view.leader.name)
 
     @staticmethod
-    def _blind(view: ClusterView, host: HostView) -> str:
-        """No host leaves a cluster whose state cannot be observed: its pods, Node and etcd member would stay behind."""
+    def _wait_until_observable(view: ClusterView, host: HostView) -> Wait | None:
+        """Return the wait for the API or for etcd to answer, or None if the cluster's state is known.
+
+        No host leaves a cluster whose state cannot be observed: its pods, Node and etcd member would stay behind.
+        """
         if not view.initialized:
-            return ""
+            return None
         if view.leader is None or not view.cluster.reachable:
             return REACHABLE_API_SERVER
-        return waits.ETCD if host.was_control_plane and not etcd_state(view).voters else ""
+        if host.was_control_plane and not etcd_state(view).voters:
+            return waits.ETCD
+        return None
 
     def _quorum_at_risk(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
-        """A member whose host is only rebooting is no matter for a person."""
+        """Return the problem of a host whose removal would cost etcd its quorum.
+
+        It needs no person as long as the hosts of the unhealthy members may only be rebooting.
+        """
         etcd = etcd_state(view)
-        unhealthy = [view.hosts.get(m.name) for m in etcd.voters if m.name not in etcd.healthy]
-        rebooting = bool(unhealthy) and all(h is not None and h.failures < PATIENCE for h in unhealthy)
+        unhealthy = [view.hosts.get(member.name) for member in etcd.voters if member.name not in etcd.healthy]
+        rebooting = bool(unhealthy) and all(other is not None and other.failures < PATIENCE for other in unhealthy)
         remedy = "add or repair a control-plane host first"
         return Problem(Reason.QUORUM_AT_RISK, refusal, host.name, self.name, remedy, terminal=not rebooting)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One step."""
+        """Run one step of a removal, or forget the claims of lost hosts that are settled."""
         if action.type is FORGET_CLAIMS:
             await context.executor.update_state(lambda state: without_settled_claims(view, state))
         else:
-            await self._remove(context, view, view.hosts[action.subject or action.host], action)
+            await self._run_step(context, view, view.hosts[action.subject or action.host], action)
 
-    async def _remove(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
-        executor, node = context.executor, view.node(host)
-        gone = out_of_reach(host) and acknowledged(view, host)
-        if gone and with_lost_claims(view, view.state) != view.state:
+    async def _run_step(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        """Run one step of this host's removal. The claims that only a lost host could use are recorded first."""
+        executor = context.executor
+        node = view.node(host)
+        is_lost = acknowledged_lost(view, host)
+        if is_lost and with_lost_claims(view, view.state) != view.state:
             await executor.update_state(lambda state: with_lost_claims(view, state))
         if action.type in (BEGIN, REJOIN):
-            await executor.update_state(lambda s: _mark_leaving(with_acknowledgement_served(view, s, host.name), host.name))
+            await executor.update_state(lambda state: _with_removal_begun(view, state, host.name))
         elif action.type is CORDON:
             await executor.workload.set_unschedulable(host.name, value=True)
         elif action.type is DRAIN:
@@ -312,10 +392,7 @@ class RemoveHosts(Phase):
             context.remember_drained(host.name)
         elif action.type is REMOVE_MEMBER:
             if ours(view, host):
-                await ensure_no_etcd_job(context, host)
-                if host.name in view.cluster.ready_control_plane:  # without its etcd, the API server would hang
-                    leave = Job("leave", digest(view.state.cluster_id, host.name), LeaveControlPlane(), timeout=180)
-                    await executor.run(host.name, leave, reason=Reason.HOST_CHANGE_FAILED)
+                await _prepare_member_removal(context, view, host)
             await remove_member(context, view, host, on=action.host)
         elif action.type is CLEAN:
             await clean(context, view, host)
@@ -324,29 +401,56 @@ class RemoveHosts(Phase):
             await executor.workload.free_node(node.name, node.uid)
         elif action.type is DELETE_NODE:
             assert node is not None
-            if gone:
+            if is_lost:
                 await await_freed(context, node)
             await executor.workload.delete_node(node.name, node.uid)
         else:
-            await executor.update_state(lambda state: released(view, state, host.name))
+            await executor.update_state(lambda state: with_host_removed(view, state, host.name))
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """All members of etcd see the removal of one."""
-        others = view().joined_control_plane if action.type is REMOVE_MEMBER else ()
-        return {action.host, action.subject or action.host, *(h.name for h in others)} - {""}
+        """Return the hosts that the action concerns. All members of etcd see the removal of one."""
+        names = {action.host, action.subject or action.host}
+        if action.type is REMOVE_MEMBER:
+            names.update(member.name for member in view().joined_control_plane)
+        return names - {""}
 
 
-def _deleted_nodes(view: ClusterView) -> list[HostView]:
-    """Joined hosts that must join again because their Node was deleted. Those of an adopted cluster could not."""
-    if view.adopted:
+def _waiting_step(host: HostView, wait: Wait, *, waiting_on: str = "") -> Step:
+    """Return the step that the plan shows while a removal is held up: its begin or, after that, the cleaning."""
+    assert host.entry is not None
+    return Step(CLEAN if host.entry.leaving else BEGIN, wait, waiting_on)
+
+
+def _volumes_are_unknown(view: ClusterView, host: HostView) -> bool:
+    """Return True if the cluster exists, and the host's PersistentVolumes were not observed yet."""
+    return view.initialized and host.name not in view.cluster.local_volumes
+
+
+async def _prepare_member_removal(context: Context, view: ClusterView, host: HostView) -> None:
+    """Make sure that no etcd job runs on the host, and stop its API server, which would hang without etcd."""
+    await ensure_no_etcd_job(context, host)
+    if host.name in view.cluster.ready_control_plane:
+        leave = Job("leave", digest(view.state.cluster_id, host.name), LeaveControlPlane(), timeout=180)
+        await context.executor.run(host.name, leave, reason=Reason.HOST_CHANGE_FAILED)
+
+
+def _hosts_with_deleted_node(view: ClusterView) -> list[HostView]:
+    """Return the joined hosts that must join again because their Node was deleted."""
+    if view.adopted:  # its hosts could not join again
         return []
-    return [h for h in view.desired if (_without_node(h) or h.node_replaced) and view.joined(h)]
+    return [host for host in view.desired if _node_was_deleted(host) and view.joined(host)]
 
 
-def _without_node(host: HostView) -> bool:
-    return host.node_missing >= NODE_MISSING and host.node_missing_for >= NODE_REGISTERED_WITHIN
+def _node_was_deleted(host: HostView) -> bool:
+    """Return True if the host's Node has been missing for a while, or was registered anew with another pod network."""
+    stays_missing = host.node_missing >= NODE_MISSING and host.node_missing_for >= NODE_REGISTERED_WITHIN
+    return stays_missing or host.node_replaced
 
 
-def _mark_leaving(state: StateRecord, name: str) -> StateRecord:
+def _with_removal_begun(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
+    """Return the state record in which the host is marked as leaving, and the acknowledgement of its data is served."""
+    state = with_acknowledgement_served(view, state, name)
     entry = state.inventory.get(name)
-    return state.with_host(replace(entry, leaving=True)) if entry is not None else state
+    if entry is None:
+        return state
+    return state.with_host(replace(entry, leaving=True))

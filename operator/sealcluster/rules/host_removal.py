@@ -20,30 +20,37 @@ REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}
 CLEAN_JOB = "clean"
 ETCD_JOB = "etcd-member"
 ETCD_JOBS = (INIT_JOB, JOIN_JOB, ETCD_JOB)
-"""Jobs that change the members of etcd. They must not be interrupted on a control-plane host."""
+"""The jobs that change the members of etcd. They must not be interrupted on a control-plane host."""
 PATIENCE = 3
-"""Failed observations in a row after which a host that must be removed counts as lost, not as rebooting."""
+"""The number of failed observations in a row after which a leaving host counts as lost, not as rebooting."""
 
 NOT_CLEANED = "network interfaces and rules"
-"""Last line of what `ReleaseHost` leaves."""
+"""The last of the differences that the operation `ReleaseHost` reports. It resets a host, but does not clean it."""
 SHOWN = 10
-"""Differences of a cleaned host that a message lists. The log has more."""
+"""The number of differences of a cleaned host that a message lists. The log has more."""
 
 
 def _acknowledgements(view: ClusterView) -> list[tuple[str, str]]:
-    """Host names and machine IDs in the annotation."""
-    pairs = (text.partition("@")[0].partition("=") for text in _open_acknowledgements(view))
-    return [(name, machine) for name, _, machine in pairs]
+    """Return the host name and the machine ID of each open acknowledgement, which reads ``NAME=ID[@SUFFIX]``."""
+    pairs = []
+    for text in _open_acknowledgements(view):
+        without_suffix = text.partition("@")[0]
+        name, _, machine_id = without_suffix.partition("=")
+        pairs.append((name, machine_id))
+    return pairs
 
 
 def _open_acknowledgements(view: ClusterView) -> list[str]:
-    """Parts of the annotation that have not released a host yet. A machine that has joined again is not lost."""
+    """Return the acknowledgements in the annotation that have not removed a host yet.
+
+    Each counts only once, because a machine that has joined again is not lost.
+    """
     texts = (text.strip() for text in view.annotations.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(","))
     return [text for text in texts if text and not is_served(view.state, ACKNOWLEDGE_LOST_ANNOTATION, text)]
 
 
-def released(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
-    """The record without this host, in which the acknowledgements of its loss are served."""
+def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
+    """Return the state record without this host, and with the acknowledgements of its loss marked as served."""
     for text in _open_acknowledgements(view):
         if text.partition("=")[0] == name:
             state = with_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)
@@ -51,14 +58,15 @@ def released(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
 
 
 def acknowledged(view: ClusterView, host: HostView) -> bool:
-    """True if a person acknowledged this machine as lost."""
+    """Return True if a person has acknowledged this machine as lost."""
     return host.entry is not None and (host.name, host.entry.machine_id) in _acknowledgements(view)
 
 
 def ineffective_acknowledgement(name: str, machine: str, recorded: str, *, stays: bool) -> tuple[str, str] | None:
-    """Why acknowledging this machine as lost has no effect, and what to do; None if it has.
+    """Return why acknowledging this machine as lost has no effect, and the remedy. Return None if it has an effect.
 
-    `recorded`: machine ID on record; empty: unknown. `stays`: the host does not have to leave the cluster.
+    `recorded` is the machine ID on record, or empty if that is unknown. `stays` is True if the host does not have to
+    leave the cluster.
     """
     if recorded and machine.partition("@")[0] != recorded:
         return (
@@ -71,86 +79,108 @@ def ineffective_acknowledgement(name: str, machine: str, recorded: str, *, stays
 
 
 def ineffective_acknowledgements(view: ClusterView) -> dict[str, str]:
-    """Messages about parts of the annotation that have no effect, by host.
+    """Return by host a message about each acknowledgement in the annotation that has no effect.
 
-    Only of hosts that are out of reach: the annotation may stay on the object for ever, also when a new machine has the same name.
+    Only hosts that are out of reach count: the annotation may stay on the object for ever, also when a new machine has
+    the same name.
     """
     found = {}
     for name, machine in _acknowledgements(view):
         host = view.hosts.get(name)
         if host is None or host.entry is None or not out_of_reach(host):
             continue
-        ineffective = ineffective_acknowledgement(name, machine, host.entry.machine_id, stays=not (host.leaving or view.deleting))
+        must_leave = host.leaving or view.deleting
+        ineffective = ineffective_acknowledgement(name, machine, host.entry.machine_id, stays=not must_leave)
         if ineffective is not None:
             found[name] = f"annotation {ACKNOWLEDGE_LOST_ANNOTATION} has no effect: {'; '.join(ineffective)}"
     return found
 
 
 def replaced(host: HostView) -> bool:
-    """True if another machine answers at the host's address than the one that was installed."""
+    """Return True if another machine answers at the host's address than the one that was installed."""
     return host.facts is not None and host.entry is not None and host.facts.machine_id != host.entry.machine_id
 
 
 def out_of_reach(host: HostView) -> bool:
-    """True if the machine that was installed cannot be changed: it does not answer, or another one does."""
+    """Return True if the machine that was installed cannot be changed: it does not answer, or another one does."""
     return host.error is not None or replaced(host)
 
 
+def acknowledged_lost(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host is removed without its machine: that is out of reach, and acknowledged as lost."""
+    return out_of_reach(host) and acknowledged(view, host)
+
+
 def ours(view: ClusterView, host: HostView) -> bool:
-    """True while the host has our owner file."""
+    """Return True if the machine that was installed answers, and its owner file names this cluster."""
     if host.facts is None or host.facts.owner is None or replaced(host):
         return False
     return host.facts.owner.cluster_id == view.state.cluster_id
 
 
 def member_of(view: ClusterView, host: HostView) -> ObservedMember | None:
-    """The etcd member of this host, if there is one."""
+    """Return the etcd member of this host, or None if it has none."""
     return etcd_state(view).member(host.name, host.node_ip) if host.was_control_plane else None
 
 
 def dead_members(view: ClusterView) -> tuple[HostView, ...]:
-    """Leaving control-plane hosts that are lost or cleaned and still have an etcd member. It is removed before anybody joins."""
-    return tuple(
-        h
-        for h in view.leaving
-        if (acknowledged(view, h) if out_of_reach(h) else h.facts is not None and not ours(view, h)) and member_of(view, h) is not None
-    )
+    """Return the leaving control-plane hosts that are lost or cleaned, and still have an etcd member.
+
+    Such a member is removed before any host joins.
+    """
+    return tuple(host for host in view.leaving if _is_lost_or_cleaned(view, host) and member_of(view, host) is not None)
+
+
+def _is_lost_or_cleaned(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host is acknowledged as lost, or answers and no longer belongs to this cluster."""
+    if out_of_reach(host):
+        return acknowledged(view, host)
+    return host.facts is not None and not ours(view, host)
 
 
 def differences(view: ClusterView) -> dict[str, str]:
-    """Messages about cleaned hosts that are not as they were before the claim, by host."""
+    """Return by host a message about each cleaned host that is not as it was before its claim."""
     found = {}
     for name, lines in view.differences.items():
+        if lines[-1:] == (NOT_CLEANED,):
+            state = "was reset, but not cleaned. These stay"
+        else:
+            state = "is clean. These differ from before it was claimed and were left alone"
         more = f" and {len(lines) - SHOWN} more" if len(lines) > SHOWN else ""
-        state = (
-            "was reset, but not cleaned. These stay"
-            if lines[-1:] == (NOT_CLEANED,)
-            else "is clean. These differ from before it was claimed and were left alone"
-        )
         found[name] = f"{name} {state}: {', '.join(lines[:SHOWN])}{more}"
     return found
 
 
 def what_is_left(view: ClusterView, inventory: Mapping[str, InventoryEntry]) -> str:
-    """Says what a finished deletion has left on the hosts, by their last observation. `inventory`: that from before it."""
+    """Describe what a finished deletion has left on the hosts, by their last observation.
+
+    `inventory` is the inventory from before the deletion.
+    """
     if view.adopted:
         return "the cluster runs on without SealCluster"
     hosts = {name: HostView(name) for name in inventory} | dict(view.hosts)
     given_up = {name for name, _ in _acknowledgements(view)}
-    groups: dict[str, list[str]] = {}
+    names_by_template: dict[str, list[str]] = {}
+    some_are_clean = False
     for name, host in hosts.items():
-        groups.setdefault(_remains(host, inventory.get(name), given_up=name in given_up), []).append(name)
-    clean = groups.pop("", [])
-    if not groups:
+        template = _template_for_remains(host, inventory.get(name), given_up=name in given_up)
+        if template is None:
+            some_are_clean = True
+        else:
+            names_by_template.setdefault(template, []).append(name)
+    if not names_by_template:
         return "its hosts are clean"
-    others = ["the other hosts are clean"] if clean else []
-    return "; ".join([*(text.format(", ".join(names)) for text, names in groups.items()), *others])
+    sentences = [template.format(", ".join(names)) for template, names in names_by_template.items()]
+    if some_are_clean:
+        sentences.append("the other hosts are clean")
+    return "; ".join(sentences)
 
 
-def _remains(host: HostView, entry: InventoryEntry | None, *, given_up: bool) -> str:
-    """What is to be said of a host after the deletion, with a place for its name; empty if it is clean."""
-    other_machine = host.facts is not None and entry is not None and host.facts.machine_id != entry.machine_id
-    if (host.facts is None and (entry is None or given_up)) or other_machine:
+def _template_for_remains(host: HostView, entry: InventoryEntry | None, *, given_up: bool) -> str | None:
+    """Return a sentence on what the deletion has left on a host, with ``{}`` for its name. None if it is clean."""
+    did_not_answer = host.facts is None and (entry is None or given_up)
+    is_other_machine = host.facts is not None and entry is not None and host.facts.machine_id != entry.machine_id
+    if did_not_answer or is_other_machine:
         return "{} could not be reached for cleaning"
     if host.claimed:
         return "nothing was changed on {}, where another SealCluster runs"
@@ -158,45 +188,64 @@ def _remains(host: HostView, entry: InventoryEntry | None, *, given_up: bool) ->
         return "the former tool's files stay on {} after the reset"
     if host.facts is not None and host.facts.leftovers:
         return "nothing was changed on {}, where files of Kubernetes remain"
-    return ""
+    return None
 
 
-def lost(view: ClusterView, host: HostView, phase: str) -> Problem:
-    """The problem of a host that must be removed and does not answer."""
-    why = host.error.message if host.error else f"another machine (machine-id {host.facts.machine_id if host.facts else '?'}) answers there"
-    moved = "if it has another address now, put it into spec.hosts with that address until it answers; else " if host.spec is None else ""
+def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
+    """Return the problem of a host that must be removed and is out of reach."""
+    if host.error is not None:
+        why = host.error.message
+        needs_person = host.error.terminal or host.failures >= PATIENCE
+    else:
+        machine_id = host.facts.machine_id if host.facts is not None else "?"
+        why = f"another machine (machine-id {machine_id}) answers there"
+        needs_person = True
+    remedy = f"bring it back to have it cleaned or, if it is lost for good: {acknowledge(view, host)}"
+    if host.spec is None:
+        if_moved = "if it has another address now, put it into spec.hosts with that address until it answers"
+        remedy = f"{if_moved}; else {remedy}"
     return Problem(
         Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT,
         f"{host.name} ({host.address}) must be removed and cannot be reached: {why}",
         host.name,
         phase,
-        f"{moved}bring it back to have it cleaned or, if it is lost for good: {acknowledge(view, host)}",
-        terminal=host.error is None or host.error.terminal or host.failures >= PATIENCE,
+        remedy,
+        terminal=needs_person,
     )
 
 
 def acknowledge(view: ClusterView, *hosts: HostView) -> str:
-    """The command that acknowledges the loss of hosts. It keeps earlier acknowledgements of hosts that are not released yet."""
-    named = [h for h in view.hosts.values() if h in hosts or acknowledged(view, h)]
-    pairs = (f"{h.name}={h.entry.machine_id if h.entry else '?'}" for h in named)
-    value = ",".join(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, pair) for pair in pairs)
-    return f"kubectl annotate sealcluster {view.name} {ACKNOWLEDGE_LOST_ANNOTATION}={value} -n {view.namespace} --overwrite"
+    """Return the kubectl command that acknowledges the loss of these hosts.
+
+    It keeps the earlier acknowledgements of hosts that are not removed yet.
+    """
+    values = []
+    for host in view.hosts.values():
+        if host in hosts or acknowledged(view, host):
+            machine_id = host.entry.machine_id if host.entry else "?"
+            values.append(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, f"{host.name}={machine_id}"))
+    annotation = f"{ACKNOWLEDGE_LOST_ANNOTATION}={','.join(values)}"
+    return f"kubectl annotate sealcluster {view.name} {annotation} -n {view.namespace} --overwrite"
 
 
 def give_up(view: ClusterView, host: HostView) -> str:
-    """What to do about a host of the spec that is down: bring it back, or these commands."""
-    number = next(n for n, h in enumerate(view.spec.hosts) if h.name == host.name)
-    path = f"/spec/hosts/{number}"
+    """Return the remedy for a host of the spec that is down: bring it back, or remove it with the given commands."""
+    index = next(index for index, listed in enumerate(view.spec.hosts) if listed.name == host.name)
+    path = f"/spec/hosts/{index}"
     patch = f'[{{"op":"test","path":"{path}/name","value":"{host.name}"}},{{"op":"remove","path":"{path}"}}]'
     remove = f"kubectl patch sealcluster {view.name} -n {view.namespace} --type=json -p '{patch}'"
-    return f"bring {host.name} back or, if it is lost for good, remove it from spec.hosts: {remove} && {acknowledge(view, host)}"
+    commands = f"{remove} && {acknowledge(view, host)}"
+    return f"bring {host.name} back or, if it is lost for good, remove it from spec.hosts: {commands}"
 
 
-def not_clean(view: ClusterView, host: HostView, phase: str) -> Problem | None:
-    """The problem of a cleaned host on which something is left; None if nothing is, or if it belongs to another cluster now."""
-    if view.adopted or host.foreign or host.facts is None or host.facts.owner is not None or replaced(host) or not host.facts.leftovers:
+def leftovers_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:
+    """Return the problem of a cleaned host on which something is left, or None."""
+    if view.adopted or host.foreign:  # such hosts are only reset, so the former tool's files stay
+        return None
+    if host.facts is None or not host.facts.leftovers:
+        return None
+    if host.facts.owner is not None or replaced(host):  # what is there now belongs to a cluster or to another machine
         return None
     left = ", ".join(host.facts.leftovers[:5])
-    return Problem(
-        Reason.HOST_NOT_CLEAN, f"{host.name} is not clean: {left}", host.name, phase, "remove what is named; the host is then released"
-    )
+    remedy = "remove what is named; the host is then released"
+    return Problem(Reason.HOST_NOT_CLEAN, f"{host.name} is not clean: {left}", host.name, phase, remedy)

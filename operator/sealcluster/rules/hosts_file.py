@@ -12,27 +12,35 @@ from sealcluster.rules.load_balancer import EXTERNAL, HAPROXY, LVSCARE, balancer
 HOSTS_JOB = "hosts"
 
 RESTART_SECONDS = 120.0
-"""Seconds that kubelet may take to restart a load balancer before it counts as down."""
+"""The seconds that kubelet may take to restart a load balancer before it counts as down."""
 
 
 def entries_known(view: ClusterView, host: HostView) -> bool:
-    """True if the host's entries can be computed. Hosts that joined need no images for that: they must recover without a registry."""
+    """Return True if the host's entries can be computed.
+
+    Hosts that have joined need no images for that, because they must recover without a registry.
+    """
     if view.images_for(host):
         return True
-    return view.joined(host) and (host.is_control_plane or balancer_known(view, host))
+    if not view.joined(host):
+        return False
+    return host.is_control_plane or balancer_known(view, host)
 
 
 def hosts_file_written(view: ClusterView, host: HostView) -> bool:
-    """True if the host's block has the desired entries, and no other line contradicts them."""
-    return host.facts is not None and not host.facts.hosts_overridden and host.facts.hosts_block == hosts_block(hosts_entries(view, host))
+    """Return True if the host's block has the desired entries, and no other line contradicts them."""
+    if host.facts is None or host.facts.hosts_overridden:
+        return False
+    return host.facts.hosts_block == hosts_block(hosts_entries(view, host))
 
 
 def hosts_entries(view: ClusterView, host: HostView) -> tuple[tuple[str, str], ...]:
-    """(address, name) pairs of the block, in order."""
+    """Return the entries of the host's block in their order, as pairs of address and name."""
     entries: list[tuple[str, str]] = []
     if view.registry is not None:
-        # Clients try the addresses in this order. It is the same on all hosts, because pushed images are only on the first.
-        copies = (h.node_ip for h in view.registry_copies if h.entry is not None)
+        # Clients try the addresses in this order.
+        # It is the same on all hosts, because pushed images are only on the first.
+        copies = (copy.node_ip for copy in view.registry_copies if copy.entry is not None)
         addresses = dict.fromkeys((registry_address(view, host, view.registry), *copies))
         entries += [(address, str(view.spec.registry.domain)) for address in addresses]
     api = api_address(view, host)
@@ -44,38 +52,62 @@ def hosts_entries(view: ClusterView, host: HostView) -> tuple[tuple[str, str], .
 
 
 def registry_address(view: ClusterView, host: HostView, registry: HostView) -> str:
-    """Address of `spec.registry.domain` on this host. It stays the old registry's until the new registry holds all images."""
-    previous = _previous(host, str(view.spec.registry.domain))
-    if previous not in ("", registry.node_ip) and not (registry_serves(view, registry) and tree_ready(view, registry)):
-        return previous
-    return registry.node_ip
+    """Return the address of `spec.registry.domain` on this host.
+
+    It stays that of the old registry until the new registry holds all images.
+    """
+    current = _current_address(host, str(view.spec.registry.domain))
+    if current is None or current == registry.node_ip:
+        return registry.node_ip
+    new_registry_ready = registry_serves(view, registry) and tree_ready(view, registry)
+    return registry.node_ip if new_registry_ready else current
 
 
 def api_address(view: ClusterView, host: HostView) -> str:
-    """Address of `spec.endpoint.domain` on this host; empty while no control-plane host is known."""
+    """Return the address of `spec.endpoint.domain` on this host. It is empty while no control-plane host is known."""
     if host.is_control_plane:
-        if view.joined(host):
-            return host.node_ip
-        if not view.initialized:
-            return (view.init_host or host).node_ip
-        return view.leader.node_ip if view.leader else _previous(host, str(view.spec.endpoint.domain))
+        return _api_address_on_control_plane(view, host)
+    return _api_address_on_worker(view, host)
+
+
+def _api_address_on_control_plane(view: ClusterView, host: HostView) -> str:
+    """Return the host's own address once it has joined, and until then that of the host through which it joins."""
+    if view.joined(host):
+        return host.node_ip
+    if not view.initialized:
+        return (view.init_host or host).node_ip
+    if view.leader is not None:
+        return view.leader.node_ip
+    # An API that is down for a moment is no reason to rewrite the entry.
+    return _current_address(host, str(view.spec.endpoint.domain)) or ""
+
+
+def _api_address_on_worker(view: ClusterView, host: HostView) -> str:
+    """Return the address of the worker's load balancer or, while that does not work, of a control-plane host."""
     kind = balancer(view, host)
+    domain = str(view.spec.endpoint.domain)
     if kind in (LVSCARE, HAPROXY):
-        own = str(view.spec.endpoint.vip) if kind == LVSCARE else "127.0.0.1"
-        in_use = _previous(host, str(view.spec.endpoint.domain)) == own
-        if balancer_answers(view, host) or (in_use and _balancer_restarts(view, host)):
-            return own
+        balancer_address = str(view.spec.endpoint.vip) if kind == LVSCARE else "127.0.0.1"
+        in_use = _current_address(host, domain) == balancer_address
+        if balancer_answers(view, host):
+            return balancer_address
+        if in_use and _balancer_may_be_restarting(view, host):
+            return balancer_address
     if kind == EXTERNAL:
         return str(view.spec.endpoint.vip)
     if view.leader is not None:
         return view.leader.node_ip
-    return _previous(host, str(view.spec.endpoint.domain)) or (view.control_plane[0].node_ip if view.control_plane else "")
+    current = _current_address(host, domain)
+    if current is not None:  # an API that is down for a moment is no reason to rewrite the entry
+        return current
+    return view.control_plane[0].node_ip if view.control_plane else ""
 
 
-def _balancer_restarts(view: ClusterView, host: HostView) -> bool:
-    """True while a silent load balancer may only be restarting with a new list of API servers, or the node is Ready all the same.
+def _balancer_may_be_restarting(view: ClusterView, host: HostView) -> bool:
+    """Return True while a load balancer that does not answer may only be restarting with a new list of API servers.
 
-    Nodes are not Ready before the pod network runs, so the time at which the files were written counts too, by the host's own clock.
+    That is so if the Node is Ready all the same. Nodes are not Ready before the pod network runs, so it is also so
+    shortly after the load balancer's files were written, by the host's own clock.
     """
     node = view.node(host)
     if node is not None and node.ready:
@@ -86,15 +118,17 @@ def _balancer_restarts(view: ClusterView, host: HostView) -> bool:
     return written is not None and abs(view.clock_of(host) - written.time) < RESTART_SECONDS
 
 
-def _previous(host: HostView, name: str) -> str:
-    """The address that the file has now. An API that is down for a moment is no reason to rewrite it."""
-    for line in (host.facts.hosts_block or "").splitlines() if host.facts else ():
+def _current_address(host: HostView, name: str) -> str | None:
+    """Return the address that the host's block has for this name now, or None."""
+    if host.facts is None or not host.facts.hosts_block:
+        return None
+    for line in host.facts.hosts_block.splitlines():
         fields = line.split()
         if len(fields) == 2 and fields[1] == name:
             return fields[0]
-    return ""
+    return None
 
 
 def hosts_block(entries: tuple[tuple[str, str], ...]) -> str:
-    """The block's text, as `HostFacts.hosts_block` reports it."""
+    """Return the text of a block with these entries, as `HostFacts.hosts_block` reports it."""
     return "".join(f"{address} {name}\n" for address, name in entries)

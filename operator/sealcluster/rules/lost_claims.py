@@ -1,4 +1,7 @@
-"""The claims whose volumes only a lost host could use. They are listed until a person deals with them, and never deleted. Pure."""
+"""The PersistentVolumeClaims whose volumes only a lost host could use.
+
+They are listed until a person deals with them, and never deleted. Pure.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +14,13 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.state import LostClaim, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.volumes import LocalVolume
-from sealcluster.rules.host_removal import acknowledged, ours, out_of_reach
+from sealcluster.rules.host_removal import acknowledged, acknowledged_lost, ours, out_of_reach
 
 MAX_RECORDED = 1000
 MAX_SHOWN = 20
-"""Claims that get a warning each. The others move up as these are deleted."""
+"""The number of claims that get a warning each. The others move up as these are deleted."""
 MAX_PODS = 3
-"""Pods that a command names."""
+"""The number of pods that a command names."""
 
 
 def with_lost_claims(view: ClusterView, state: StateRecord) -> StateRecord:
@@ -27,46 +30,65 @@ def with_lost_claims(view: ClusterView, state: StateRecord) -> StateRecord:
     """
     claims = dict(without_settled_claims(view, state).lost_claims)
     for host in view.leaving:
-        for volume in _only_there(view, host) if out_of_reach(host) and acknowledged(view, host) else ():
+        if not acknowledged_lost(view, host):
+            continue
+        for volume in _volumes_lost_with(view, host):
             claims.setdefault(volume.name, LostClaim(volume.claim, host.name, volume.pods[:MAX_PODS]))
     return replace(state, lost_claims=dict(islice(claims.items(), MAX_RECORDED)))
 
 
 def without_settled_claims(view: ClusterView, state: StateRecord) -> StateRecord:
-    """Return the record without claims that were deleted, and without those of hosts that are back: their data may be back too."""
-    back = {lost.host for lost in state.lost_claims.values() if lost.host in view.hosts and ours(view, view.hosts[lost.host])}
-    left = {name: lost for name, lost in state.lost_claims.items() if lost.host not in back and name not in view.cluster.unbound_volumes}
-    return state if len(left) == len(state.lost_claims) else replace(state, lost_claims=left)
+    """Return the record without claims that were deleted, and without those of hosts that are back.
+
+    The data of such a host may be back too.
+    """
+    hosts_back = {lost.host for lost in state.lost_claims.values() if _is_back(view, lost.host)}
+    unsettled = {}
+    for volume, lost in state.lost_claims.items():
+        is_settled = lost.host in hosts_back or volume in view.cluster.unbound_volumes
+        if not is_settled:
+            unsettled[volume] = lost
+    if len(unsettled) == len(state.lost_claims):
+        return state
+    return replace(state, lost_claims=unsettled)
+
+
+def _is_back(view: ClusterView, name: str) -> bool:
+    """Return True if a host of this name answers and belongs to the cluster."""
+    return name in view.hosts and ours(view, view.hosts[name])
 
 
 def lost_claims(view: ClusterView) -> Iterator[str]:
-    """Yield a warning for each such claim, also before the acknowledgement."""
-    texts = [_start_afresh(lost) for _, lost in sorted(with_lost_claims(view, view.state).lost_claims.items())]
+    """Yield a warning for each claim that only a lost host could use, also before the loss is acknowledged."""
+    recorded = with_lost_claims(view, view.state).lost_claims
+    texts = [_warning_with_remedy(lost) for _, lost in sorted(recorded.items())]
     for host in view.leaving:
         if out_of_reach(host) and not acknowledged(view, host):
-            texts += [
-                f"only {host.name}, which is out of reach, can use the volume of the claim {v.claim}" for v in _only_there(view, host)
-            ]
+            sentence = f"only {host.name}, which is out of reach, can use the volume of the claim"
+            texts += [f"{sentence} {volume.claim}" for volume in _volumes_lost_with(view, host)]
     yield from texts[:MAX_SHOWN]
     if len(texts) > MAX_SHOWN:
         yield f"{len(texts) - MAX_SHOWN} more claims have their volumes only on hosts that are out of reach"
 
 
-def _only_there(view: ClusterView, host: HostView) -> list[LocalVolume]:
+def _volumes_lost_with(view: ClusterView, host: HostView) -> list[LocalVolume]:
     """Return the claimed volumes that this host can use, and no other one except those that are lost with it."""
     claimed = (volume for volume in view.cluster.local_volumes.get(host.name, ()) if volume.claim)
     return [volume for volume in claimed if all(_is_lost(view.hosts.get(name)) for name in volume.hosts)]
 
 
 def _is_lost(host: HostView | None) -> bool:
+    """Return True if the host is known, must leave, and is out of reach."""
     return host is not None and host.leaving and out_of_reach(host)
 
 
-def _start_afresh(lost: LostClaim) -> str:
+def _warning_with_remedy(lost: LostClaim) -> str:
+    """Return the warning about a lost claim, with the commands that give its data up."""
     namespace, _, name = lost.claim.partition("/")
     commands = [["kubectl", "delete", "pvc", "-n", namespace, name]]
     if lost.pods:  # a StatefulSet makes the new claim together with a new pod
-        commands.append(["kubectl", "delete", "pod", "-n", namespace, "--ignore-not-found", *(pod.partition("/")[2] for pod in lost.pods)])
+        pod_names = [pod.partition("/")[2] for pod in lost.pods]
+        commands.append(["kubectl", "delete", "pod", "-n", namespace, "--ignore-not-found", *pod_names])
     return (
         f"only the lost host {lost.host} could use the volume of the claim {lost.claim}; "
         f"to give its data up and start afresh: {' && '.join(map(shlex.join, commands))}"

@@ -1,4 +1,7 @@
-"""What must happen elsewhere before a healthy host may leave: replacements join, and load balancers and the registry's name move. Pure."""
+"""What must happen elsewhere before a healthy host may leave.
+
+Its replacements must join, and load balancers and the registry's name must point to other hosts. Pure.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,7 @@ from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
@@ -16,83 +20,132 @@ from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_known, balancer_written
 
 ETCD_BROKEN = 60.0
-"""Seconds without a healthy etcd member after which a host counts as broken. A member that restarts is back earlier."""
+"""The seconds without a healthy etcd member after which a host counts as broken. A restart takes less."""
 
 
 class Guard(NamedTuple):
-    """What a removal waits for, and the host that must act first. Both empty: nothing."""
+    """What a removal waits for, and the host that must act first."""
 
-    text: str = ""
-    host: str = ""
+    wait: Wait
+    host: str
 
 
-def replacement_joined(view: ClusterView, host: HostView) -> Guard:
-    """A healthy control-plane host leaves only after new ones have joined, so that replacing one leaves no gap.
+def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
+    """Return the guard that keeps a healthy control-plane host until the new ones have joined, or None.
 
-    It does not wait for hosts that leave themselves (to come back, or with another role), nor for this very machine under a new name. A host with
-    a broken etcd member is no use to the cluster, and may even keep the new ones from joining.
+    This way, replacing a host leaves no gap in the control plane.
     """
-    if not host.was_control_plane or not view.initialized or host.entry is None or host.etcd_down_for >= ETCD_BROKEN:
-        return Guard()
+    if not host.was_control_plane or not view.initialized or host.entry is None:
+        return None
+    if host.etcd_down_for >= ETCD_BROKEN:  # it is no use to the cluster, and may even keep the new ones from joining
+        return None
     for other in view.hosts.values():
-        if other.spec is None or not other.is_control_plane or (other.leaving and other.was_control_plane) or other.name == host.name:
+        if other.spec is None or not other.is_control_plane or other.name == host.name:
             continue
-        same = other.facts is not None and other.facts.machine_id == host.entry.machine_id
-        if not same and (other.leaving or not view.joined(other)):
+        if other.leaving and other.was_control_plane:  # it leaves the control plane too, only to come back
+            continue
+        if _is_machine(other, host.entry.machine_id):  # the leaving machine itself, under a new name
+            continue
+        if other.leaving or not view.joined(other):
             return Guard(waits.join(other), other.name)
-    return Guard()
+    return None
+
+
+def _is_machine(host: HostView, machine_id: str) -> bool:
+    """Return True if the machine with this ID answers at the host's address."""
+    return host.facts is not None and host.facts.machine_id == machine_id
 
 
 def outdated_until_replaced(view: ClusterView) -> tuple[HostView, ...]:
-    """Control-plane hosts that stay until others have joined, and run an earlier Kubernetes version than these will. They take each version first, so
-    that no API server is older than its clients can bear."""
-    return tuple(h for h in view.to_be_replaced if next_intermediate(view, h) and replacement_joined(view, h).text)
+    """Return the control-plane hosts that stay until their replacements have joined, and run an older Kubernetes.
+
+    They are upgraded to each version first, so that no API server is older than its clients tolerate.
+    """
+    outdated = (host for host in view.to_be_replaced if next_intermediate(view, host))
+    return tuple(host for host in outdated if replacement_guard(view, host) is not None)
 
 
-def no_longer_used(view: ClusterView, host: HostView) -> Guard:
-    """No worker's load balancer and no host's registry may still point to this host. Hosts that cannot be changed are not waited for."""
-    if view.adopted:  # no phase changes them there; see `reason_to_stay`
-        return Guard()
-    others = [h for h in view.desired if h.facts is not None and not view.failing(h)]
+def clients_guard(view: ClusterView, host: HostView) -> Guard | None:
+    """Return the guard that keeps a host while load balancers or the registry's name still point to it, or None.
+
+    Hosts that cannot be changed are not waited for.
+    """
+    if view.adopted:  # no phase changes the clients there; see `reason_to_stay`
+        return None
+    clients = [other for other in view.desired if other.facts is not None and not view.failing(other)]
     if host.was_control_plane:
-        for worker in others:
-            if worker.is_control_plane or not view.joined(worker) or balancer(view, worker) == EXTERNAL or not balancer_known(view, worker):
-                continue
-            if not balancer_written(view, worker) or not balancer_answers(view, worker):
-                return Guard(waits.for_step(f"the load balancer on {worker.name} to switch", "load-balancer", worker.name), worker.name)
+        guard = _load_balancer_guard(view, clients)
+        if guard is not None:
+            return guard
     if host.done(REGISTRY_JOB):
-        registry = view.registry
-        if registry is not None and not (registry_serves(view, registry) and _can_replace(view, registry, host)):
+        return _registry_guard(view, host, clients)
+    return None
+
+
+def _load_balancer_guard(view: ClusterView, clients: list[HostView]) -> Guard | None:
+    """Return the guard for the first worker whose load balancer does not work with the new backends yet, or None."""
+    for worker in clients:
+        if worker.is_control_plane or not view.joined(worker):
+            continue
+        if balancer(view, worker) == EXTERNAL or not balancer_known(view, worker):
+            continue
+        has_switched = balancer_written(view, worker) and balancer_answers(view, worker)
+        if not has_switched:
+            wait = waits.for_step(f"the load balancer on {worker.name} to switch", "load-balancer", worker.name)
+            return Guard(wait, worker.name)
+    return None
+
+
+def _registry_guard(view: ClusterView, leaving: HostView, clients: list[HostView]) -> Guard | None:
+    """Return the guard that keeps a host until another registry is ready and all clients point to that, or None."""
+    registry = view.registry
+    if registry is not None:
+        is_ready = registry_serves(view, registry) and _can_replace(view, registry, leaving)
+        if not is_ready:
             return Guard(waits.registry(registry.name), registry.name)
-        for other in others:
-            if entries_known(view, other) and other.done(CLAIM_JOB) and not hosts_file_written(view, other):
-                return Guard(waits.for_step(f"the registry's entry in /etc/hosts on {other.name}", "hosts-file", other.name), other.name)
-    return Guard()
+    for client in clients:
+        gets_entries = entries_known(view, client) and client.done(CLAIM_JOB)
+        if gets_entries and not hosts_file_written(view, client):
+            wait = waits.for_step(f"the registry's entry in /etc/hosts on {client.name}", "hosts-file", client.name)
+            return Guard(wait, client.name)
+    return None
 
 
 def _can_replace(view: ClusterView, registry: HostView, leaving: HostView) -> bool:
-    """Return True if this registry has all that the leaving host's has. For a copy of it, that is known even without the images."""
+    """Return True if this registry has everything that the registry of the leaving host has."""
+    if tree_ready(view, registry):
+        return True
+    if view.images:
+        return False
+    # Even while the images are unknown, the original has everything that a copy of it has.
     was_copy = leaving.entry is not None and not leaving.entry.registry
     is_original = registry.entry is not None and registry.entry.registry and registry.done(TREE_JOB)
-    return tree_ready(view, registry) or (not view.images and was_copy and is_original)
+    return was_copy and is_original
 
 
-def reason_to_stay(view: ClusterView, host: HostView) -> str:
-    """Why a host of an adopted cluster must not begin to leave; empty: it may. Nothing there joins hosts or moves clients to another one."""
+def reason_to_stay(view: ClusterView, host: HostView) -> str | None:
+    """Return why a host of an adopted cluster must not begin to leave, or None if it may.
+
+    In such a cluster, no phase joins hosts or points clients to another host.
+    """
     if not view.adopted or host.entry is None or host.entry.leaving:
-        return ""
-    if host.spec is not None or any(
-        h.facts is not None and h.facts.machine_id == host.entry.machine_id for h in view.hosts.values() if h.spec
-    ):
+        return None
+    in_spec = (other for other in view.hosts.values() if other.spec is not None)
+    comes_back = host.spec is not None or any(_is_machine(other, host.entry.machine_id) for other in in_spec)
+    if comes_back:
         return "a host of an adopted cluster cannot get another name or role"
-    own = {host.node_ip, host.peer_ip}  # with two networks, the API server has the second one. A floating address is neither
-    bound = next((h.name for h in view.desired if (used := _servers_of(h)) and own.issuperset(used)), "")
-    return f"the kubelet or kubectl on {bound} reaches the API only through it" if bound else ""
+    # With two networks, the API server has the second address. A floating address is neither.
+    own_addresses = {host.node_ip, host.peer_ip}
+    for client in view.desired:
+        used = _api_addresses_used_by(client)
+        if used and own_addresses.issuperset(used):
+            return f"the kubelet or kubectl on {client.name} reaches the API only through it"
+    return None
 
 
-def _servers_of(host: HostView) -> set[str]:
+def _api_addresses_used_by(host: HostView) -> set[str]:
     """Return the addresses of other machines at which the host's kubeconfigs look for the API."""
     if host.facts is None:
         return set()
-    written = host.facts.kubelet_server.removeprefix("https://").partition(":")[0]
-    return {address for address in (*host.facts.api_addresses, written) if is_ipv4(address)} - host.facts.addresses
+    of_kubelet = host.facts.kubelet_server.removeprefix("https://").partition(":")[0]
+    return {address for address in (*host.facts.api_addresses, of_kubelet) if is_ipv4(address)} - host.facts.addresses

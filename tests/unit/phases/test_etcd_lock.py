@@ -41,13 +41,13 @@ def test_otherwise_the_lock_is_free(view):
 def test_no_other_member_is_removed_meanwhile():
     view = cluster()
     leaving = replace(view.hosts["m2"], entry=replace(view.hosts["m2"].entry, leaving=True), spec=None)
-    waiting_for = RemoveHosts()._etcd_busy(replace(view, hosts={**view.hosts, "m2": leaving}), leaving, [], "m1")
+    waiting_for = RemoveHosts()._wait_for_etcd_changes(replace(view, hosts={**view.hosts, "m2": leaving}), leaving, [], "m1")
     assert waiting_for == waiting_for_holder("m3")
 
 
 def test_the_member_of_the_unreachable_host_can_be_removed():
     view = cluster()
-    assert RemoveHosts()._etcd_busy(view, view.hosts["m3"], [], "m1") == ""
+    assert RemoveHosts()._wait_for_etcd_changes(view, view.hosts["m3"], [], "m1") is None
 
 
 class FakeContext:

@@ -12,23 +12,24 @@ from sealcluster.phases.base import Context
 from sealcluster.rules.host_removal import CLEAN_JOB
 
 MAX_DIFFERENCES = 16_000
-"""Characters of the list of differences that are kept."""
+"""The number of characters of the list of differences that are kept."""
 
 
 def clean_job(view: ClusterView, host: HostView) -> Job:
-    """Undo everything on the host."""
-    entry, identity = host.entry, digest(view.state.cluster_id, host.name, "clean")
+    """Return the job that undoes everything on the host. A host that another tool has installed is at most reset."""
+    job_digest = digest(view.state.cluster_id, host.name, "clean")
     if view.adopted or host.foreign:
         # Until the conversion, a deletion only undoes the adoption. So does a removal before the adoption is complete.
-        undo = view.adopted and (view.deleting or not view.initialized)
-        return Job(CLEAN_JOB, identity, ReleaseHost(reset=not undo), timeout=900)
+        only_undo_adoption = view.adopted and (view.deleting or not view.initialized)
+        return Job(CLEAN_JOB, job_digest, ReleaseHost(reset=not only_undo_adoption), timeout=900)
     names = (str(view.spec.registry.domain), str(view.spec.endpoint.domain), "lvscare.node.ip")
-    scripts, env = (entry.clean, dict(entry.clean_env)) if entry else ((), {})
+    scripts = host.entry.clean if host.entry else ()
+    env = dict(host.entry.clean_env) if host.entry else {}
     op = CleanHost(paths.rootfs(view.name), scripts, env, names, subnets=view.spec.network.pod_subnets)
-    return Job(CLEAN_JOB, identity, op, timeout=900)
+    return Job(CLEAN_JOB, job_digest, op, timeout=900)
 
 
 async def clean(context: Context, view: ClusterView, host: HostView) -> None:
-    """Clean the host. Changes that are not ours stay on it, and people read which."""
+    """Clean the host, and remember the changes on it that are not ours. They stay, and people are told of them."""
     result = await context.executor.run(host.name, clean_job(view, host), reason=Reason.HOST_NOT_CLEAN)
     context.remember_differences(host.name, result.output[:MAX_DIFFERENCES].splitlines())

@@ -11,13 +11,23 @@ log = logging.getLogger("sealcluster.engine")
 
 POLL_SECONDS = 2.0
 LONGEST_WAIT = 90.0
-"""Seconds. A Node turns NotReady 50 s after its host's end. A storage driver that takes longer must not hold up the host's replacement."""
+"""The seconds for which we wait until the Node is empty.
+
+A Node turns NotReady 50 s after its host's end. A storage driver that takes longer must not hold up the replacement.
+"""
 
 
 async def await_freed(context: Context, node: NodeFacts) -> None:
-    """Free the Node until nothing is left on it. Once it is deleted, Kubernetes misses the taint and waits six minutes to detach a volume."""
+    """Free the Node of its pods and volume attachments until none is left, or `LONGEST_WAIT` has passed.
+
+    This must happen before the Node is deleted. Afterwards, Kubernetes misses its out-of-service taint and waits six
+    minutes to detach a volume.
+    """
     waited = 0.0  # counted, not compared with a clock: that may jump
-    while not (left := await context.executor.workload.free_node(node.name, node.uid)).is_empty:
+    while True:
+        left = await context.executor.workload.free_node(node.name, node.uid)
+        if left.is_empty:
+            return
         text = f"{left.pods} pods and {left.attachments} volume attachments are left"
         if waited >= LONGEST_WAIT:
             log.warning("%s; Kubernetes frees them later", text, extra={"host": node.name})
