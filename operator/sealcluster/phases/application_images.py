@@ -1,14 +1,17 @@
-"""Run the images' own commands, in the order of the list: those of rootfs and patch images on every host, those of application images on one
-healthy control-plane host. Add-ons have no commands: their objects are applied, repaired and removed in the same order.
+"""Run the images' own commands and reconcile the add-ons, in the order of `spec.images`.
 
-The state record holds the result of an application's commands, not a host: every control-plane host can be replaced.
+The commands of rootfs and patch images run on every host, those of application images on one healthy control-plane
+host. Add-ons have no commands: their objects are applied, repaired and removed in the same order.
+
+The result of an application's commands is kept in the state record and not on a host, because every control-plane host
+can be replaced.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
 from itertools import takewhile
 
 from sealcluster.api import AddOnState
@@ -27,6 +30,7 @@ from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.phases.steps.add_ons import AddOnChange, add_on_job
 from sealcluster.render.variables import expand
@@ -35,9 +39,9 @@ from sealcluster.rules.add_on_checks import check_application, check_version
 from sealcluster.rules.add_on_inputs import wanted_add_on
 from sealcluster.rules.add_ons import Need, Verdict, is_left_alone, judge_add_on
 from sealcluster.rules.application_configs import NO_CONFIGS, configs_digest, configs_of
-from sealcluster.rules.applications import installs_tool, sealos_call
+from sealcluster.rules.applications import find_sealos_call, installs_tool
 from sealcluster.rules.distribute_registry import tree_ready
-from sealcluster.rules.environment import application_env, host_env
+from sealcluster.rules.environment import application_env, entry_env, host_env
 from sealcluster.rules.etcd.restore import before_restore
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
@@ -59,11 +63,20 @@ KUBE_PROXY_PORT = 10256
 TIMEOUT = 1800.0
 """Seconds after which the commands of an image are ended."""
 EXPIRY = TIMEOUT + 60.0
-"""Seconds after which they have ended on an unreachable host."""
+"""Seconds after which the commands must have ended on a host that does not answer."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Step:
+    """What an application needs next."""
+
+    action: Action | None = None
+    blocks_later: bool = False
+    """True if the applications after it wait. They wait for a change, but not for a repair or a removal."""
 
 
 class ApplicationImages(Phase):
-    """Strictly one application after another. Failed commands are retried, never skipped."""
+    """The phase that installs the applications, one after another. Failed commands are retried, never skipped."""
 
     name = "application-images"
     title = "running the images' commands"
@@ -71,7 +84,7 @@ class ApplicationImages(Phase):
     changes_nodes = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Commands of rootfs and patch images on hosts where they have not run, then the first application that is not done."""
+        """Plan the commands of rootfs and patch images on joined hosts, and then the next step of each application."""
         actions: list[Action] = []
         done = 0
         total = 0
@@ -82,193 +95,177 @@ class ApplicationImages(Phase):
                 if not commands(view, image, {}):
                     continue
                 total += 1
-                if host.done(_job(image), self._host_digest(view, host, image)):
+                job = _job_name(image)
+                if host.done(job, _host_commands_digest(view, host, image)):
                     done += 1
                 else:
-                    actions.append(Action(self.name, RUN, host.name, why="they have not run here", subject=image.name, job=_job(image)))
+                    why = "they have not run here"
+                    actions.append(Action(self.name, RUN, host.name, why=why, subject=image.name, job=job))
         applications = self._plan_applications(view)
         return replace(
-            applications, actions=(*actions, *applications.actions), done=done + applications.done, total=total + applications.total
+            applications,
+            actions=(*actions, *applications.actions),
+            done=done + applications.done,
+            total=total + applications.total,
         )
 
     def _plan_applications(self, view: ClusterView) -> PhasePlan:
-        """Return the next step of each application. A change waits for those before it, and a repair for none."""
+        """Plan the next step of each application. A change waits for the changes before it, and a repair for none."""
         images = [image for image in view.any_images if image.type == "application"]
         actions: list[Action] = []
         problems: list[Problem] = []
-        previous = ""
+        earlier_change: Wait | None = None
         for image in images:
             try:
-                action, is_change = self._next_step(view, image, previous)
+                step = self._next_step(view, image, earlier_change)
             except TerminalError as error:
-                problems.append(Problem(error.reason, error.message, phase=self.name, remedy=error.remedy, subject=image.name))
-                action, is_change = None, True
-            if action is not None:
-                actions.append(action)
-            if is_change:
-                previous = waits.for_step(f"image {image.name}, which comes first", self.name, image.name)
-        left = len(problems) + sum(not action.housekeeping for action in actions)
-        return PhasePlan(tuple(actions), tuple(problems), done=len(images) - left, total=len(images))
+                problem = Problem(error.reason, error.message, phase=self.name, remedy=error.remedy, subject=image.name)
+                problems.append(problem)
+                step = _Step(blocks_later=True)
+            if step.action is not None:
+                actions.append(step.action)
+            if step.blocks_later:
+                earlier_change = waits.for_step(f"image {image.name}, which comes first", self.name, image.name)
+        unfinished = len(problems) + sum(not action.housekeeping for action in actions)
+        return PhasePlan(tuple(actions), tuple(problems), done=len(images) - unfinished, total=len(images))
 
-    def _next_step(self, view: ClusterView, image: ImageInfo, previous: str) -> tuple[Action | None, bool]:
-        """Return the action that an application needs, and whether later ones wait for it. Raises TerminalError if it is refused."""
+    def _next_step(self, view: ClusterView, image: ImageInfo, earlier_change: Wait | None) -> _Step:
+        """Return what an application needs next. Raises TerminalError if it is refused."""
         if is_left_alone(view, image.name):
-            return None, False
-        if not any(problem.missing_text for problem in view.problems):
+            return _Step()
+        if not _lacks_referenced_configs(view):
             check_application(view, image)
         if is_add_on(view.spec, image):
             verdict = judge_add_on(view, image)
-            return self._add_on_action(view, image, verdict, previous), verdict.need is Need.APPLY
-        if not self._succeeded(view, image):
-            self._refuse_sealos_calls(view, image)
-            return self._action(view, image, previous), True
-        if _must_be_applied_again(view, image):
-            return self._repetition(view, image), False
-        if not view.state.guests[image.name].configs and any(config.data_from for config in configs_of(view, image)):
-            return Action(self.name, RECORD, why="an earlier release has not", subject=image.name, housekeeping=True), False
-        return None, False
+            action = self._plan_add_on(view, image, verdict, earlier_change)
+            return _Step(action, blocks_later=verdict.need is Need.APPLY)
+        if not _commands_succeeded(view, image):
+            _refuse_sealos_calls(view, image)
+            return _Step(self._plan_commands(view, image, earlier_change), blocks_later=True)
+        if _pod_network_needs_repair(view, image):
+            return _Step(self._plan_pod_network_repair(view, image))
+        if _must_record_configs(view, image):
+            why = "an earlier release has not"
+            return _Step(Action(self.name, RECORD, why=why, subject=image.name, housekeeping=True))
+        return _Step()
 
-    def _add_on_action(self, view: ClusterView, image: ImageInfo, verdict: Verdict, previous: str) -> Action | None:
+    def _plan_add_on(
+        self,
+        view: ClusterView,
+        image: ImageInfo,
+        verdict: Verdict,
+        earlier_change: Wait | None,
+    ) -> Action | None:
+        """Return the action that applies, repairs or removes an add-on, or that first installs a tool for it."""
         if verdict.need is Need.NOTHING:
             return None
-        waiting_for = (REACHABLE_API_SERVER if view.leader is None else "") or self._out_of_sight(view, image)
+        waiting_for = REACHABLE_API_SERVER if view.leader is None else _wait_for_unreachable_runner(view, image)
         if verdict.need is Need.REMOVE:
-            return Action(self.name, REMOVE, why=verdict.text, waiting_for=waiting_for or _running_helm(view, image), subject=image.name)
-        wanted, record = wanted_add_on(view, image.name), view.state.guests.get(image.name)
-        if record is None or record.digest != wanted.digest:  # neither a repair nor a change that has begun waits for anything else
+            waiting_for = waiting_for or _wait_for_installation(view, image)
+            return Action(self.name, REMOVE, why=verdict.text, waiting_for=waiting_for, subject=image.name)
+
+        wanted = wanted_add_on(view, image.name)
+        record = view.state.guests.get(image.name)
+        is_new_change = record is None or record.digest != wanted.digest
+        if is_new_change:  # neither a repair nor a change that has begun waits for anything else
             check_version(view, image)
-            waiting_for = previous or waiting_for or self._waiting_for(view, image) or _starting_before(view, image)
-        runner = _add_on_runner(view, image) if wanted.charts or wanted.kustomized else None
-        on = runner.name if runner is not None else ""
-        if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):
-            return Action(self.name, INSTALL, on, why=f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
-        watch = (view.leader.name,) if view.leader is not None and waiting_for == KUBE_PROXY_START else ()
+            if earlier_change is not None:
+                waiting_for = earlier_change
+            waiting_for = waiting_for or _wait_for_cluster(view, image) or _wait_for_earlier_add_on(view, image)
+
+        needs_host = bool(wanted.charts) or wanted.kustomized
+        runner = _add_on_runner(view, image) if needs_host else None
+        if runner is not None and waiting_for is None:
+            installation = self._plan_missing_tool(view, runner, image)
+            if installation is not None:
+                return installation
+        watch: tuple[str, ...] = ()
+        if view.leader is not None and waiting_for == KUBE_PROXY_START:
+            watch = (view.leader.name,)
+        action = Action(self.name, APPLY, why=verdict.text, waiting_for=waiting_for, subject=image.name, watch=watch)
+        if runner is None:
+            return action
+        return replace(action, host=runner.name, job=add_on_job(image.name))
+
+    def _plan_commands(self, view: ClusterView, image: ImageInfo, earlier_change: Wait | None) -> Action:
+        """Return the action that runs an application's commands, or that first installs a tool for them."""
+        waiting_for = earlier_change or _wait_for_unreachable_runner(view, image) or _wait_for_cluster(view, image)
+        runner = _commands_runner(view, image)
+        if runner is not None and waiting_for is None:
+            installation = self._plan_missing_tool(view, runner, image)
+            if installation is not None:
+                return installation
+        host_name = runner.name if runner is not None else ""
+        why = "they have not succeeded yet"
+        if _has_successful_record(view, image):
+            why = "its files in spec.configs have changed"
         return Action(
             self.name,
-            APPLY,
-            on,
-            why=verdict.text,
+            RUN,
+            host_name,
+            why=why,
             waiting_for=waiting_for,
             subject=image.name,
-            watch=watch,
-            job=add_on_job(image.name) if on else "",
+            watch=(host_name,) if waiting_for == KUBE_PROXY_START else (),
+            job=_job_name(image),
         )
 
-    def _action(self, view: ClusterView, image: ImageInfo, previous: str) -> Action:
-        """The commands of an application, or before them a tool that their host lacks."""
-        waiting_for = previous or self._out_of_sight(view, image) or self._waiting_for(view, image)
-        runner = self._runner(view, image)
-        on = runner.name if runner else ""
-        if runner is not None and not waiting_for and (tool := _missing_tool(view, runner, image)):
-            return Action(self.name, INSTALL, on, why=f"image {image.name} may need it here", subject=tool.name, job=_job(tool))
-        watch = (on,) if waiting_for == KUBE_PROXY_START else ()
-        record = view.state.guests.get(image.name)
-        has_other_configs = record is not None and record.rc == 0 and record.digest in _digests(view, image)
-        why = "its files in spec.configs have changed" if has_other_configs else "they have not succeeded yet"
-        return Action(self.name, RUN, on, why=why, waiting_for=waiting_for, subject=image.name, watch=watch, job=_job(image))
+    def _plan_missing_tool(self, view: ClusterView, host: HostView, application: ImageInfo) -> Action | None:
+        """Return the action that installs a tool, such as Helm, that the application may need and this host lacks.
 
-    def _repetition(self, view: ClusterView, image: ImageInfo) -> Action:
-        """Return the action that applies the pod network again. It is a repair, so it waits for no join and no update."""
-        on = view.leader.name if view.leader is not None else ""
-        waiting_for = "" if on else REACHABLE_API_SERVER
-        return Action(
-            self.name, RUN, on, why="objects of the pod network are gone", waiting_for=waiting_for, subject=image.name, job=_job(image)
+        Such a tool comes from an image before the application, whose commands have run on another host only.
+        """
+        if running_job(host, _job_name(application), add_on_job(application.name)):
+            return None
+        for image in _images_before(application, view.desired_images(host)):
+            if _is_tool(view, image) and not host.done(_job_name(image), _job_digest(view, image)):
+                why = f"image {application.name} may need it here"
+                return Action(self.name, INSTALL, host.name, why=why, subject=image.name, job=_job_name(image))
+        return None
+
+    def _plan_pod_network_repair(self, view: ClusterView, image: ImageInfo) -> Action:
+        """Return the action that applies the pod network again. As a repair, it waits for no join and no update."""
+        action = Action(
+            self.name,
+            RUN,
+            why="objects of the pod network are gone",
+            subject=image.name,
+            job=_job_name(image),
         )
-
-    @staticmethod
-    def _refuse_sealos_calls(view: ClusterView, image: ImageInfo) -> None:
-        """Raise TerminalError for commands that need the program `sealos`. They would fail halfway, or skip their work without a word."""
-        configs = (config for config in view.spec.configs if config.match in (None, image.name))
-        replaced = {str(config.path) for config in configs if config.strategy is ConfigStrategy.OVERRIDE}
-        files = {path.removesuffix(".tmpl"): text for path, text in (*image.small_files.items(), *image.templates.items())}
-        call = sealos_call(_texts(view, image), {path: text for path, text in files.items() if path not in replaced})
-        if not call:
-            return
-        raise TerminalError(
-            f"image {image.name} cannot run: {call}, and the hosts have no program sealos",
-            reason=Reason.UNSUPPORTED_IMAGE,
-            remedy="replace the script in spec.configs, or the commands in the image's args; `sealcluster exec` runs a command on all hosts",
-        )
-
-    @staticmethod
-    def _succeeded(view: ClusterView, image: ImageInfo) -> bool:
-        record = view.state.guests.get(image.name)
-        if record is None or record.rc != 0 or record.digest not in _digests(view, image):
-            return False
-        return record.configs in ("", configs_digest(view, image)) or any(problem.missing_text for problem in view.problems)
-
-    @staticmethod
-    def _out_of_sight(view: ClusterView, image: ImageInfo) -> str:
-        """The commands may still run on an unreachable host. They do not run on another one at the same time."""
-        record = view.state.guests.get(image.name)
-        host = view.hosts.get(record.host) if record is not None and record.rc == STARTED else None
-        if host is None or host.facts is not None or host.unreachable_for >= EXPIRY:
-            return ""
-        return waits.for_time(f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there", host.name)
-
-    @staticmethod
-    def _runner(view: ClusterView, image: ImageInfo) -> HostView | None:
-        """The host where the commands run, else the one where they already ran (if the record was lost), else the leader."""
-        step, identity = _job(image), _job_digest(view, image)
-        for host in view.joined_control_plane:
-            if ApplicationImages.key(host.name, RUN, image.name) in view.running_keys or running_job(host, step):
-                return host
-        for host in view.joined_control_plane:
-            if host.facts is None or host.maintenance or host.leaving:  # no action of this phase starts there
-                continue
-            job = host.facts.jobs.get(step)
-            if host.done(step, identity) or (job is not None and job.digest == identity):
-                return host
-        return view.leader
-
-    @staticmethod
-    def _waiting_for(view: ClusterView, image: ImageInfo) -> str:
-        if not view.initialized or view.leader is None:
-            return REACHABLE_API_SERVER
-        if view.updates.outdated_control_plane:
-            return waits.update(view.updates.outdated_control_plane)
-        if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
-            return waits.for_step(f"Kubernetes {view.destination}", "rollout")
-        early = _needed_for_network(view, image)
-        if not early or not _services_work(view, view.leader):
-            joining = _needed(view, _joining(view))
-            if joining:
-                return KUBE_PROXY_START if early else waits.join(joining[0])
-        registry = view.registry
-        if registry is None or (not tree_ready(view, registry) and not view.failing(registry)):
-            return waits.for_step("the registry to hold the images", "distribute-registry")
-        return ""
-
-    @staticmethod
-    def _host_digest(view: ClusterView, host: HostView, image: ImageInfo) -> str:
-        return digest(image.digest, *commands(view, image, host_env(view, host)))
+        if view.leader is None:
+            return replace(action, waiting_for=REACHABLE_API_SERVER)
+        return replace(action, host=view.leader.name)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Run the commands. For an application, record the beginning and the result."""
+        """Change an add-on, record an application's configs, or run the commands of an image."""
         if action.type in (APPLY, REMOVE):
             await self._change_add_on(context, view, action)
             return
         if action.type is RECORD:
-            known = next(image for image in view.applications if image.name == action.subject)
-            await self._record(context, known, replace(view.state.guests[known.name], configs=configs_digest(view, known)))
+            application = next(image for image in view.applications if image.name == action.subject)
+            record = replace(view.state.guests[application.name], configs=configs_digest(view, application))
+            await self._record(context, application, record)
             return
         host = view.hosts[action.host]
-        image = next(i for i in view.desired_images(host) if i.name == action.subject)
-        step = _job(image)
+        image = next(image for image in view.desired_images(host) if image.name == action.subject)
         if image.type != "application":
             env = host_env(view, host)
             op = RunCommands(paths.rootfs(view.name), commands(view, image, env), env)
-            await context.executor.run(
-                host.name, Job(step, self._host_digest(view, host, image), op, timeout=TIMEOUT), reason=Reason.GUEST_FAILED
-            )
-            return
-        if action.type is INSTALL:
-            await context.executor.run(host.name, await self._prepared(context, view, host, image), reason=Reason.GUEST_FAILED)
-            return
-        await self._run_application(context, view, host, image)
+            job = Job(_job_name(image), _host_commands_digest(view, host, image), op, timeout=TIMEOUT)
+            await context.executor.run(host.name, job, reason=Reason.GUEST_FAILED)
+        elif action.type is INSTALL:
+            job = await self._prepare_job(context, view, host, image)
+            await context.executor.run(host.name, job, reason=Reason.GUEST_FAILED)
+        else:
+            await self._run_application(context, view, host, image)
 
     async def _run_application(self, context: Context, view: ClusterView, host: HostView, image: ImageInfo) -> None:
-        step, before = _job(image), view.state.guests.get(image.name)
+        """Run an application's commands, and record their start and their result.
+
+        If the host's journal shows that they have succeeded already, only the result is recorded.
+        """
+        step = _job_name(image)
+        before = view.state.guests.get(image.name)
         configs = configs_digest(view, image)
 
         def result(exit_code: int) -> GuestRecord:
@@ -276,8 +273,8 @@ class ApplicationImages(Phase):
 
         has_run = host.done(step, _job_digest(view, image)) and not before_restore(host, step)
         had_other_configs = before is not None and before.configs not in ("", configs)
-        if not has_run or had_other_configs or _must_be_applied_again(view, image):
-            job = await self._prepared(context, view, host, image)
+        if not has_run or had_other_configs or _pod_network_needs_repair(view, image):
+            job = await self._prepare_job(context, view, host, image)
             await self._record(context, image, result(STARTED))
             try:
                 await context.executor.run(host.name, job, reason=Reason.GUEST_FAILED)
@@ -287,6 +284,7 @@ class ApplicationImages(Phase):
         await self._record(context, image, result(0))
 
     async def _change_add_on(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Remove an add-on and its record, or apply it and record the start and the result."""
         change = AddOnChange(context, view, action.subject, action.host)
         if action.type is REMOVE:
             await change.remove()
@@ -303,165 +301,328 @@ class ApplicationImages(Phase):
         await self._record(context, wanted.image, replace(started, rc=0, time=context.clock.now()))
 
     @staticmethod
-    async def _prepared(context: Context, view: ClusterView, host: HostView, image: ImageInfo) -> Job:
+    async def _prepare_job(context: Context, view: ClusterView, host: HostView, image: ImageInfo) -> Job:
         """Send an application's parts to the host, and return the job that runs its commands."""
-        step, identity = _job(image), _job_digest(view, image)
+        step = _job_name(image)
+        identity = _job_digest(view, image)
         env = application_env(view, host, image)
         files = application_files(view, host, image)
-        parts = tuple(p.digest for p in image.parts)
-        missing = frozenset() if host.running(step, identity) else await context.executor.missing(host.name, parts)
-        await context.executor.send(host.name, [p for p in parts if p in missing], context.progress)
+        parts = tuple(part.digest for part in image.parts)
+        missing: frozenset[str] = frozenset()
+        if not host.running(step, identity):
+            missing = await context.executor.missing(host.name, parts)
+        await context.executor.send(host.name, [part for part in parts if part in missing], context.progress)
         op = RunCommands(paths.application(view.name, image.name), commands(view, image, env), env, parts, files)
         return Job(step, identity, op, timeout=TIMEOUT)
 
     @staticmethod
     async def _record(context: Context, image: ImageInfo, record: GuestRecord) -> None:
+        """Store an application's entry in the state record."""
         await context.executor.update_state(lambda state: state.with_guest(image.name, record))
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """Whether all commands have succeeded, and all add-ons work."""
+        """Report whether all commands have succeeded, and all add-ons work."""
         applied = provisioning(plan.without_housekeeping(), "not all of the images' commands have succeeded yet")
-        if plan.problems or plan.done < plan.total or not plan.total:
-            return {ConditionType.GUESTS_APPLIED: applied}
-        verdicts = {image.name: judge_add_on(view, image) for image in view.applications if is_add_on(view.spec, image)}
-        for state, reason in ((AddOnState.DEGRADED, Reason.ADD_ON_UNHEALTHY), (AddOnState.STARTING, Reason.PROVISIONING)):
-            for name, verdict in verdicts.items():
-                if verdict.state is state:
-                    return {ConditionType.GUESTS_APPLIED: ConditionValue.false(reason, f"the add-on {name}: {verdict.text}")}
+        is_all_applied = not plan.problems and 0 < plan.total <= plan.done
+        if is_all_applied:
+            unready = _first_unready_add_on(view)
+            if unready is not None:
+                return {ConditionType.GUESTS_APPLIED: unready}
         return {ConditionType.GUESTS_APPLIED: applied}
 
 
-def _add_on_runner(view: ClusterView, image: ImageInfo) -> HostView | None:
-    """Return the host on which Helm or Kustomize runs for this add-on, or else the leader."""
+def _first_unready_add_on(view: ClusterView) -> ConditionValue | None:
+    """Return a false condition that names the first degraded add-on, or else the first starting one."""
+    verdicts = {image.name: judge_add_on(view, image) for image in view.applications if is_add_on(view.spec, image)}
+    reasons = {AddOnState.DEGRADED: Reason.ADD_ON_UNHEALTHY, AddOnState.STARTING: Reason.PROVISIONING}
+    for state, reason in reasons.items():
+        for name, verdict in verdicts.items():
+            if verdict.state is state:
+                return ConditionValue.false(reason, f"the add-on {name}: {verdict.text}")
+    return None
+
+
+# --- what an application needs -------------------------------------------------------------------------------------
+def _lacks_referenced_configs(view: ClusterView) -> bool:
+    """Return True while a Secret or ConfigMap that the spec refers to cannot be read."""
+    return any(problem.missing_text for problem in view.problems)
+
+
+def _has_successful_record(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the state record says that this image's commands have succeeded, with whichever configs."""
+    record = view.state.guests.get(image.name)
+    if record is None or record.rc != 0:
+        return False
+    return record.digest in _digests_of_all_architectures(view, image)
+
+
+def _commands_succeeded(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the application's commands have succeeded, and its configs are not known to have changed since."""
+    if not _has_successful_record(view, image):
+        return False
+    has_same_configs = view.state.guests[image.name].configs in ("", configs_digest(view, image))
+    return has_same_configs or _lacks_referenced_configs(view)
+
+
+def _must_record_configs(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the application's record has no digest of its configs, and one refers to a Secret or ConfigMap.
+
+    Earlier releases did not store the digest. Without it, a change of the referenced text would go unnoticed.
+    """
+    if view.state.guests[image.name].configs:
+        return False
+    return any(config.data_from for config in configs_of(view, image))
+
+
+def _pod_network_needs_repair(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if this pod network's objects are gone, and a person has asked to retry since it was applied.
+
+    The objects of a pod network that is not built in are not known for sure, so the cluster must also be unhealthy.
+    """
+    record = view.state.guests.get(image.name)
+    if view.retried_at is None or record is None or record.time >= view.retried_at:
+        return False
+    if not view.is_pod_network(image) or not view.network.lacks_objects:
+        return False
+    return view.network.built_in or not view.healthy or bool(view.network.remark)
+
+
+def _is_tool(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True for an application whose commands only install programs on the host that runs them."""
+    if image.type != "application" or is_add_on(view.spec, image):
+        return False
+    return installs_tool(image, _raw_commands(view, image))
+
+
+def _refuse_sealos_calls(view: ClusterView, image: ImageInfo) -> None:
+    """Raise TerminalError for commands that need the program `sealos`.
+
+    They would fail halfway, or silently skip their work. Scripts that `spec.configs` overrides do not count.
+    """
+    configs = [config for config in view.spec.configs if config.match in (None, image.name)]
+    overridden = {str(config.path) for config in configs if config.strategy is ConfigStrategy.OVERRIDE}
+    files = {path.removesuffix(".tmpl"): text for path, text in (*image.small_files.items(), *image.templates.items())}
+    original_files = {path: text for path, text in files.items() if path not in overridden}
+    call = find_sealos_call(_raw_commands(view, image), original_files)
+    if call is None:
+        return
+    remedy = "replace the script in spec.configs, or the commands in the image's args"
+    raise TerminalError(
+        f"image {image.name} cannot run: {call}, and the hosts have no program sealos",
+        reason=Reason.UNSUPPORTED_IMAGE,
+        remedy=f"{remedy}; `sealcluster exec` runs a command on all hosts",
+    )
+
+
+# --- where it runs -------------------------------------------------------------------------------------------------
+def _commands_runner(view: ClusterView, image: ImageInfo) -> HostView | None:
+    """Return the host for an application's commands.
+
+    That is the host where they run now, else one where they already ran (if the record was lost), else the leader.
+    """
+    step = _job_name(image)
+    identity = _job_digest(view, image)
     for host in view.joined_control_plane:
-        if ApplicationImages.key(host.name, APPLY, image.name) in view.running_keys or running_job(host, add_on_job(image.name)):
+        if ApplicationImages.key(host.name, RUN, image.name) in view.running_keys or running_job(host, step):
+            return host
+    for host in view.joined_control_plane:
+        if host.facts is None or host.maintenance or host.leaving:  # no action of this phase starts there
+            continue
+        job = host.facts.jobs.get(step)
+        has_same_job = job is not None and job.digest == identity
+        if has_same_job or host.done(step, identity):
             return host
     return view.leader
 
 
-def _running_helm(view: ClusterView, image: ImageInfo) -> str:
-    """Return the wait for a job that still installs the add-on; empty if there is none."""
-    running = any(action.type is APPLY and action.subject == image.name for action in view.running.values())
-    running = running or any(running_job(host, add_on_job(image.name)) for host in view.joined_control_plane)
-    return waits.for_time("its installation to end") if running else ""
+def _add_on_runner(view: ClusterView, image: ImageInfo) -> HostView | None:
+    """Return the host on which Helm or Kustomize runs for this add-on now, or else the leader."""
+    for host in view.joined_control_plane:
+        has_running_action = ApplicationImages.key(host.name, APPLY, image.name) in view.running_keys
+        if has_running_action or running_job(host, add_on_job(image.name)):
+            return host
+    return view.leader
 
 
-def _starting_before(view: ClusterView, image: ImageInfo) -> str:
+# --- what it waits for ---------------------------------------------------------------------------------------------
+def _wait_for_unreachable_runner(view: ClusterView, image: ImageInfo) -> Wait | None:
+    """Return the wait for an unreachable host on which the commands may still run.
+
+    They must not run on another host at the same time.
+    """
+    record = view.state.guests.get(image.name)
+    if record is None or record.rc != STARTED:
+        return None
+    host = view.hosts.get(record.host)
+    if host is None or host.facts is not None or host.unreachable_for >= EXPIRY:
+        return None
+    text = f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there"
+    return waits.for_time(text, host.name)
+
+
+def _wait_for_installation(view: ClusterView, image: ImageInfo) -> Wait | None:
+    """Return the wait for an action or a job that still installs the add-on."""
+    wait = waits.for_time("its installation to end")
+    if any(action.type is APPLY and action.subject == image.name for action in view.running.values()):
+        return wait
+    if any(running_job(host, add_on_job(image.name)) for host in view.joined_control_plane):
+        return wait
+    return None
+
+
+def _wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
+    """Return what an application waits for in the cluster: the control plane, joining hosts, or the registry."""
+    if not view.initialized or view.leader is None:
+        return REACHABLE_API_SERVER
+    if view.updates.outdated_control_plane:
+        return waits.update(view.updates.outdated_control_plane)
+    if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
+        return waits.for_step(f"Kubernetes {view.destination}", "rollout")
+    if joins := _wait_for_joins(view, image, view.leader):
+        return joins
+    filled_registry = waits.for_step("the registry to hold the images", "distribute-registry")
+    registry = view.registry
+    if registry is None:
+        return filled_registry
+    if not tree_ready(view, registry) and not view.failing(registry):
+        return filled_registry
+    return None
+
+
+def _wait_for_joins(view: ClusterView, image: ImageInfo, leader: HostView) -> Wait | None:
+    """Return the wait for hosts that are joining. What the pod network needs goes ahead as soon as Services work."""
+    is_for_network = _needed_for_network(view, image)
+    if is_for_network and _services_work(view, leader):
+        return None
+    awaited = _awaited_hosts(view, _joining_hosts(view))
+    if not awaited:
+        return None
+    return KUBE_PROXY_START if is_for_network else waits.join(awaited[0])
+
+
+def _wait_for_earlier_add_on(view: ClusterView, image: ImageInfo) -> Wait | None:
     """Return the wait for an earlier add-on that is starting, because this one may need its webhooks.
 
     Built-in add-ons need no other, and nothing starts without the pod network.
     """
     if add_on_name(image.ref) or _needed_for_network(view, image):
-        return ""
-    for other in takewhile(lambda other: other.name != image.name, view.applications):
-        if is_add_on(view.spec, other) and _is_starting(view, other):
+        return None
+    for other in _images_before(image, view.applications):
+        if is_add_on(view.spec, other) and judge_add_on(view, other).state is AddOnState.STARTING:
             return waits.for_time(f"the add-on {other.name} to start")
-    return ""
+    return None
 
 
-def _is_starting(view: ClusterView, image: ImageInfo) -> bool:
-    return judge_add_on(view, image).state is AddOnState.STARTING
+def _images_before(image: ImageInfo, images: Iterable[ImageInfo]) -> Iterable[ImageInfo]:
+    """Return those of the images that come before the one with this image's name."""
+    return takewhile(lambda other: other.name != image.name, images)
 
 
-def _must_be_applied_again(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True if a person has asked to retry since this pod network was applied, and its objects are gone.
+def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True for the pod network, and for the images before it in the list, such as Helm."""
+    this_and_later = view.any_images[view.any_images.index(image) :]
+    return any(view.is_pod_network(other) for other in this_and_later)
 
-    Nobody knows what another network consists of, so that must also leave the cluster unhealthy.
+
+def _services_work(view: ClusterView, leader: HostView) -> bool:
+    """Return True if kube-proxy runs on the leader. A cluster without kube-proxy waits for its second host instead.
+
+    CoreDNS starts once the pod network works. If it cannot reach the API's Service address then, it hangs for 30
+    seconds.
     """
-    record = view.state.guests.get(image.name)
-    if view.retried_at is None or record is None or record.time >= view.retried_at:
-        return False
-    is_broken = view.network.built_in or not view.healthy or bool(view.network.remark)
-    return view.is_pod_network(image) and view.network.lacks_objects and is_broken
+    if leader.facts is not None and KUBE_PROXY_PORT in leader.facts.listening:
+        return True
+    return sum(view.joined(host) for host in view.desired) > 1
 
 
-def _job(image: ImageInfo) -> str:
+def _joining_hosts(view: ClusterView) -> list[HostView]:
+    """Return the hosts that will join without help.
+
+    Failing hosts are left out, and so are unclaimed ones that preflight excludes until somebody repairs them.
+    """
+    waiting = [host for host in view.desired if not view.joined(host) and not view.failing(host)]
+    if all(ours(view, host) for host in waiting):
+        return waiting
+    checks = preflight(view)
+    blocked = {check.host for check in checks if check.blocks and check.scope != CLUSTER}
+    excluded = blocked - being_prepared(view, checks)
+    return [host for host in waiting if ours(view, host) or host.name not in excluded]
+
+
+def _awaited_hosts(view: ClusterView, joining: list[HostView]) -> list[HostView]:
+    """Return those of the joining hosts that applications wait for.
+
+    They always wait for control-plane hosts, because some count their Nodes only once, as kube-ovn does. They wait for
+    all workers until half of the new ones have joined, and then only for those that have finished their downloads.
+
+    A worker is new if it had not joined when the last of the joining hosts was claimed. An application that comes with
+    new hosts may be meant for them.
+    """
+    since_last_claim = min((_seconds_since(view, host, CLAIM_JOB) for host in joining), default=math.inf)
+    if since_last_claim == math.inf:
+        return joining
+    newly_joined_workers = sum(_seconds_since(view, host, JOIN_JOB) <= since_last_claim for host in view.workers)
+    joining_workers = sum(not host.is_control_plane for host in joining)
+    half_have_joined = newly_joined_workers >= max(1, joining_workers)
+    if not half_have_joined:
+        return joining
+    return [host for host in joining if host.is_control_plane or pulled_or_failed(view, host)]
+
+
+def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:
+    """Return the seconds since a step was done, by the host's own clock; infinity if it was not done."""
+    if host.facts is None or not host.done(step):
+        return math.inf
+    return view.clock_of(host) - host.facts.journal[step].time
+
+
+# --- commands and their digests ------------------------------------------------------------------------------------
+def _job_name(image: ImageInfo) -> str:
+    """Return the journal step in which a host runs the image's commands."""
     return f"guest-{image.name}"
 
 
 def commands(view: ClusterView, image: ImageInfo, env: dict[str, str]) -> tuple[str, ...]:
-    """ENTRYPOINT and CMD (or the spec's args in place of CMD), with variables expanded."""
-    return tuple(expand(t, env) for t in _texts(view, image))
+    """Return the image's commands with their variables expanded."""
+    return tuple(expand(command, env) for command in _raw_commands(view, image))
 
 
-def _texts(view: ClusterView, image: ImageInfo) -> tuple[str, ...]:
-    spec = view.spec.image(image.name)
-    if spec is None or spec.args is None:
+def _raw_commands(view: ClusterView, image: ImageInfo) -> tuple[str, ...]:
+    """Return the image's ENTRYPOINT and CMD as they are written. The spec's `args` take the place of CMD."""
+    entry = view.spec.image(image.name)
+    if entry is None or entry.args is None:
         return image.commands
-    return (*image.commands[: image.entrypoint], *spec.args)
+    return (*image.commands[: image.entrypoint], *entry.args)
+
+
+def _host_commands_digest(view: ClusterView, host: HostView, image: ImageInfo) -> str:
+    """Return the digest of the job that runs the commands of a rootfs or patch image on this host."""
+    return digest(image.digest, *commands(view, image, host_env(view, host)))
 
 
 def application_digest(view: ClusterView, image: ImageInfo) -> str:
-    """Identity of an application: its image, its commands and the env that the spec gives it. A change runs the commands again."""
-    spec = view.spec.image(image.name)
-    env = {**(spec.env if spec else {}), **view.spec.env}
-    return digest(image.digest, *_texts(view, image), digest_items(env.items()))
+    """Return the digest of an application's image, its commands, and the env that the spec gives it.
+
+    If it changes, the commands run again.
+    """
+    env = {**entry_env(view, image), **view.spec.env}
+    return digest(image.digest, *_raw_commands(view, image), digest_items(env.items()))
 
 
 def _job_digest(view: ClusterView, image: ImageInfo) -> str:
-    """Identity of the job that runs an application's commands. Without configs it is that of earlier releases."""
-    identity, configs = application_digest(view, image), configs_digest(view, image)
+    """Return the digest of the job that runs an application's commands.
+
+    Without configs, it is the digest that earlier releases used.
+    """
+    identity = application_digest(view, image)
+    configs = configs_digest(view, image)
     return identity if configs == NO_CONFIGS else digest(identity, configs)
 
 
-def _digests(view: ClusterView, image: ImageInfo) -> set[str]:
-    """Identity of an application for each architecture. Its commands ran on a control-plane host of any of them."""
+def _digests_of_all_architectures(view: ClusterView, image: ImageInfo) -> set[str]:
+    """Return the application's digest for each architecture, because its commands may have run on any of them."""
+    image_digests = [image.digest]
     record = view.state.images.get(image.name)
-    recorded = record.digests.values() if record is not None and record.ref == image.ref else ()
-    return {application_digest(view, replace(image, digest=known)) for known in (image.digest, *recorded)}
-
-
-def _missing_tool(view: ClusterView, host: HostView, application: ImageInfo) -> ImageInfo | None:
-    """An image before the application that installs a tool, and has done so on another host only."""
-    if running_job(host, _job(application), add_on_job(application.name)):
-        return None
-    for image in takewhile(lambda image: image.name != application.name, view.desired_images(host)):
-        is_tool = image.type == "application" and not is_add_on(view.spec, image) and installs_tool(image, _texts(view, image))
-        if is_tool and not host.done(_job(image), _job_digest(view, image)):
-            return image
-    return None
-
-
-def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
-    """True for the pod network, and for what comes before it in the list, such as Helm."""
-    return any(map(view.is_pod_network, view.any_images[view.any_images.index(image) :]))
-
-
-def _services_work(view: ClusterView, leader: HostView) -> bool:
-    """True if kube-proxy runs on the first host. A cluster without kube-proxy waits for its second host instead.
-
-    CoreDNS starts once the pod network works. If it cannot reach the API's Service address then, it hangs for 30 seconds.
-    """
-    return (leader.facts is not None and KUBE_PROXY_PORT in leader.facts.listening) or sum(view.joined(h) for h in view.desired) > 1
-
-
-def _joining(view: ClusterView) -> list[HostView]:
-    """Hosts that will join without help: neither failing ones, nor those that preflight excludes until somebody repairs them."""
-    waiting = [h for h in view.desired if not view.joined(h) and not view.failing(h)]
-    if all(ours(view, h) for h in waiting):
-        return waiting
-    checks = preflight(view)
-    unfit = {c.host for c in checks if c.blocks and c.scope != CLUSTER} - being_prepared(view, checks)
-    return [h for h in waiting if ours(view, h) or h.name not in unfit]
-
-
-def _needed(view: ClusterView, joining: list[HostView]) -> list[HostView]:
-    """The joining hosts that applications wait for: all, until half of the new workers have joined; then only workers that have their downloads.
-    They always wait for control-plane hosts: some count their Nodes once, as kube-ovn does.
-
-    New are those that had not joined when the joining ones were claimed: an application that
-    comes with new hosts may be meant for them.
-    """
-    claimed = min((_seconds_since(view, h, CLAIM_JOB) for h in joining), default=math.inf)
-    if claimed == math.inf:
-        return joining
-    faster = sum(_seconds_since(view, h, JOIN_JOB) <= claimed for h in view.workers)
-    slower = [h for h in joining if not h.is_control_plane]
-    if faster < max(1, len(slower)):
-        return joining
-    return [h for h in joining if h.is_control_plane or pulled_or_failed(view, h)]
-
-
-def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:
-    """Seconds since a step was done, by the host's own clock; infinite if it was not."""
-    return view.clock_of(host) - host.facts.journal[step].time if host.facts is not None and host.done(step) else math.inf
+    if record is not None and record.ref == image.ref:
+        image_digests.extend(record.digests.values())
+    return {application_digest(view, replace(image, digest=known)) for known in image_digests}

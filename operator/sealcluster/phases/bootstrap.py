@@ -1,4 +1,7 @@
-"""Run the images' own scripts on every host: `check`, `init-cri` where the image has it, and `init`. Each runs once, in this order."""
+"""Run the images' own scripts on every host: `check`, `init-cri` where the image has it, and `init`.
+
+Each runs once, in this order.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import CHECK, INIT_CRI, bootstrapped, script_job, script_ran
@@ -20,58 +24,81 @@ RUN = ActionType("run", "run the {subject} script", Stops.NOTHING)
 
 
 class Bootstrap(Phase):
-    """Container runtime, kubelet and kernel settings come from the images, not from us."""
+    """The phase in which the images' scripts install the container runtime, the kubelet and the kernel settings."""
 
     name = "bootstrap"
     title = "bootstrapping hosts"
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The next script of each host."""
+        """Plan the next script of each claimed host that has not joined."""
         actions = []
         done = 0
         for host in view.desired:
             if not host.done(CLAIM_JOB) or not view.images_for(host):
                 continue
-            if bootstrapped(view, host) or view.joined(host):  # on joined hosts, new images are a matter of the rollout
+            if bootstrapped(view, host) or view.joined(host):  # the rollout brings new images to joined hosts
                 done += 1
                 continue
-            script = self._next(view, host)
-            waiting_for = "" if rootfs_ready(view, host) else waits.ITS_ROOTFS
-            if not waiting_for and _awaits_reset(view, host):
-                waiting_for = waits.for_time("the clean-up after kubeadm's failure")
-            if not waiting_for and script != CHECK and host.facts is not None:
-                waiting_for = self._waiting_for(view, host)
-            actions.append(Action(self.name, RUN, host.name, why="it has not run yet", waiting_for=waiting_for, subject=script, job=script))
+            script = _next_script(view, host)
+            action = Action(
+                self.name,
+                RUN,
+                host.name,
+                why="it has not run yet",
+                waiting_for=_wait_before_script(view, host, script),
+                subject=script,
+                job=script,
+            )
+            actions.append(action)
         return PhasePlan(tuple(actions), done=done, total=len(view.desired))
-
-    @staticmethod
-    def _waiting_for(view: ClusterView, host: HostView) -> str:
-        if not hosts_file_written(view, host):
-            return waits.ITS_HOSTS_FILE
-        registry = view.registry
-        if registry is None or not registry_serves(view, registry) or not tree_ready(view, registry):
-            return waits.registry(registry.name) if registry else waits.for_person("a registry host")
-        return ""
-
-    @staticmethod
-    def _next(view: ClusterView, host: HostView) -> str:
-        scripts = view.updates.revision(host).scripts
-        if CHECK in scripts and not host.done(CHECK, view.updates.revision(host).script(CHECK)):
-            return CHECK
-        return INIT_CRI if INIT_CRI in scripts and not script_ran(view, host, INIT_CRI) else INIT_SCRIPT
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Run the script."""
         job = script_job(view, view.hosts[action.host], action.subject)
-        await context.executor.run(action.host, job, reason=Reason.CHECK_SCRIPT_FAILED if action.subject == CHECK else Reason.SCRIPT_FAILED)
+        reason = Reason.CHECK_SCRIPT_FAILED if action.subject == CHECK else Reason.SCRIPT_FAILED
+        await context.executor.run(action.host, job, reason=reason)
+
+
+def _next_script(view: ClusterView, host: HostView) -> str:
+    """Return the name of the first script that has not run on a host that is not bootstrapped."""
+    revision = view.updates.revision(host)
+    if CHECK in revision.scripts and not host.done(CHECK, revision.script(CHECK)):
+        return CHECK
+    if INIT_CRI in revision.scripts and not script_ran(view, host, INIT_CRI):
+        return INIT_CRI
+    return INIT_SCRIPT
+
+
+def _wait_before_script(view: ClusterView, host: HostView, script: str) -> Wait | None:
+    """Return what this script waits for on the host. All but `check` also need /etc/hosts and the filled registry."""
+    if not rootfs_ready(view, host):
+        return waits.ITS_ROOTFS
+    if _awaits_reset(view, host):
+        return waits.for_time("the clean-up after kubeadm's failure")
+    if script == CHECK or host.facts is None:
+        return None
+    if not hosts_file_written(view, host):
+        return waits.ITS_HOSTS_FILE
+    registry = view.registry
+    if registry is None:
+        return waits.for_person("a registry host")
+    if not registry_serves(view, registry) or not tree_ready(view, registry):
+        return waits.registry(registry.name)
+    return None
 
 
 def _awaits_reset(view: ClusterView, host: HostView) -> bool:
-    """True while the kubelet and the pods of a failed `kubeadm init` or `join` may hold ports that the scripts expect to be free."""
+    """Return True if a failed `kubeadm init` or `kubeadm join` on the host has not been reset yet.
+
+    Until then, its kubelet and its pods may hold ports that the scripts expect to be free.
+    """
     assert host.facts is not None
     if must_reset(host):
         return True
-    tried = host.facts.journal.get(INIT_JOB)
-    if view.initialized or tried is None or tried.state == "done" or view.state.init.host != host.name:
+    if view.initialized or view.state.init.host != host.name:
         return False
-    return tried.digest == init_digest(view.state.cluster_id, view.state.init.attempt) and not host.done(RESET_JOB, tried.digest)
+    attempt = host.facts.journal.get(INIT_JOB)
+    if attempt is None or attempt.state == "done":
+        return False
+    is_current_attempt = attempt.digest == init_digest(view.state.cluster_id, view.state.init.attempt)
+    return is_current_attempt and not host.done(RESET_JOB, attempt.digest)

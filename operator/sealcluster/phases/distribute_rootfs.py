@@ -1,15 +1,17 @@
 """Distribute the root file system. Each host receives only the parts that it lacks.
 
-The first registry host gets them over SSH. Once its registry serves, all other hosts download from it, so that the operator sends each part
-once, not once per host. With `distribution: Copy`, on a lone host and after a failed download, parts are sent over SSH.
+The first registry host gets them over SSH. Once its registry serves, all other hosts download from it, so that the
+operator sends each part once, not once per host. With `distribution: Copy`, on a lone host and after a failed
+download, parts are sent over SSH.
 
-When many hosts lack parts, they download them from one another, piece by piece, while the registry host still receives them. New hosts also
-get the layers of the container images that run on every worker. What they do not get in this way comes from the registry.
+When many hosts lack parts, they download them from one another, piece by piece, while the registry host still receives
+them. New hosts also get the layers of the container images that run on every worker. What they do not get in this way
+comes from the registry.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
@@ -22,6 +24,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
+from sealcluster.rules.distribute_registry import PARTS_JOB
 from sealcluster.rules.distribute_rootfs import (
     EXCHANGE_JOB,
     FETCH_JOB,
@@ -52,36 +55,42 @@ INSTALL = ActionType("install", "install the root file system", Stops.NOTHING)
 PREPARE = ActionType("prepare", "download and unpack its next update", Stops.NOTHING)
 
 EXCHANGE_PORT = 5002
-"""Hosts offer parts to one another here. Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port."""
+"""The port on which hosts offer parts to one another.
+
+Where a firewall closes it, the parts come from the registry. 5001 is the registry's debug port.
+"""
 EXCHANGE_MIN_HOSTS = 5
-"""So many hosts that lack parts exchange them. For fewer, the registry alone is about as fast."""
+"""Hosts exchange parts if at least this many lack them. For fewer, the registry alone is about as fast."""
 OFFER_QUEUE = "offer"
 
 
 class DistributeRootfs(Phase):
-    """Parts by digest, unpacked on the host and completed with the files that are rendered for it."""
+    """The phase that brings the images' parts to each host, unpacks them, and adds the files rendered for that host."""
 
     name = "distribute-rootfs"
     title = "distributing the root file system"
     parallel_jobs = frozenset({OFFER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Per host: send or download what it lacks, then install."""
+        """Plan the transfer of the parts that each host lacks, and then their installation."""
         claimed = [host for host in view.desired if host.done(CLAIM_JOB) and view.images_for(host)]
         unfinished = [host for host in claimed if not rootfs_ready(view, host)]
         ring = exchange_ring(view) if unfinished else ()
-        places = {name: place for place, name in enumerate(ring)}
-        actions = [self._offer(view, ring)] if ring and not _offers(view.hosts[ring[0]]) else []
+        actions = []
+        if ring and not _offers_to_peers(view.hosts[ring[0]]):
+            actions.append(self._plan_offer(view, ring))
+        # The first host of the ring is the registry host, which gets its parts over SSH.
+        places = {name: place for place, name in enumerate(ring) if place > 0}
         for host in unfinished:
-            place = places.get(host.name)
-            actions.append(self._exchange(view, host, sources(ring, place)) if place else self._action(view, host))
-        for host in next_in_line(view)[: EXCHANGE_MIN_HOSTS - 1]:  # more hosts are quicker if they exchange the parts in their turn
-            other_parts = not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host))
-            if other_parts and not _ended(host, PREPARE_JOB, _preparation(view, host).digest, "done", "failed"):
-                actions.append(Action(self.name, PREPARE, host.name, why="it is updated next", job=PREPARE_JOB, housekeeping=True))
+            if host.name in places:
+                actions.append(self._plan_exchange(view, host, sources(ring, places[host.name])))
+            else:
+                actions.append(self._next_step(view, host))
+        actions.extend(self._plan_preparations(view))
         return PhasePlan(after_opening(view, actions), done=len(claimed) - len(unfinished), total=len(view.desired))
 
-    def _action(self, view: ClusterView, host: HostView) -> Action:
+    def _next_step(self, view: ClusterView, host: HostView) -> Action:
+        """Return the step of a host that exchanges no parts: install them, download them, or get them over SSH."""
         if parts_present(view, host):
             return Action(
                 self.name,
@@ -95,95 +104,130 @@ class DistributeRootfs(Phase):
         registry = view.registry
         if registry is None or not self._can_download(view, host, registry):
             return Action(self.name, SEND, host.name, why=why, upload=True)
-        offered = registry.done("registry-parts", parts_digest(view, host)) and registry_serves(view, registry)
-        return Action(self.name, FETCH, host.name, why=why, waiting_for="" if offered else waits.registry(registry.name), job=FETCH_JOB)
+        waiting_for = None if _registry_offers_parts(view, host, registry) else waits.registry(registry.name)
+        return Action(self.name, FETCH, host.name, why=why, waiting_for=waiting_for, job=FETCH_JOB)
 
-    def _offer(self, view: ClusterView, ring: Sequence[str]) -> Action:
-        why = f"{len(ring) - 1} hosts lack it, and download it from here and from one another"
-        return Action(self.name, OFFER, ring[0], why=why, waiting_for=_waiting_for_pki(view), parallel=OFFER_QUEUE, job=OFFER_JOB)
-
-    def _exchange(self, view: ClusterView, host: HostView, found: tuple[str, ...]) -> Action:
-        more = f" and {len(found) - 3} more" if len(found) > 3 else ""
-        why = f"the host lacks parts of the images; it gets them from {', '.join(found[:3])}{more}"
-        registry = view.registry
-        waiting_for = (
-            ""
-            if registry is None or _offers(registry)
-            else waits.for_step(f"{registry.name} to offer them", self.name, registry.name, OFFER.name)
+    def _plan_offer(self, view: ClusterView, ring: Sequence[str]) -> Action:
+        """Return the action with which the registry host begins to serve parts to the other hosts of the ring."""
+        return Action(
+            self.name,
+            OFFER,
+            ring[0],
+            why=f"{len(ring) - 1} hosts lack it, and download it from here and from one another",
+            waiting_for=_waiting_for_pki(view),
+            parallel=OFFER_QUEUE,
+            job=OFFER_JOB,
         )
-        return Action(self.name, EXCHANGE, host.name, why=why, waiting_for=waiting_for, job=EXCHANGE_JOB, sources=found)
+
+    def _plan_exchange(self, view: ClusterView, host: HostView, peers: tuple[str, ...]) -> Action:
+        """Return the action with which a host downloads its parts from these peers."""
+        why = f"the host lacks parts of the images; it gets them from {', '.join(peers[:3])}"
+        if len(peers) > 3:
+            why += f" and {len(peers) - 3} more"
+        registry = view.registry
+        waiting_for = None
+        if registry is not None and not _offers_to_peers(registry):
+            waiting_for = waits.for_step(f"{registry.name} to offer them", self.name, registry.name, OFFER.name)
+        return Action(self.name, EXCHANGE, host.name, why=why, waiting_for=waiting_for, job=EXCHANGE_JOB, sources=peers)
+
+    def _plan_preparations(self, view: ClusterView) -> Iterator[Action]:
+        """Plan that the hosts which are updated next download and unpack their parts ahead. Each tries that once."""
+        # More hosts than these are quicker if they exchange the parts in their turn.
+        for host in next_in_line(view)[: EXCHANGE_MIN_HOSTS - 1]:
+            if host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
+                continue
+            if _ended(host, PREPARE_JOB, _preparation(view, host).digest, "done", "failed"):
+                continue
+            yield Action(self.name, PREPARE, host.name, why="it is updated next", job=PREPARE_JOB, housekeeping=True)
 
     def _can_download(self, view: ClusterView, host: HostView, registry: HostView) -> bool:
-        return (
-            str(view.spec.registry.distribution) == "Sync"
-            and host.name != registry.name
-            and not view.failing(registry)
-            and registry.facts is not None
-            and host.facts is not None
-            and registry.facts.arch == host.facts.arch
-            and self.key(host.name, FETCH) not in view.failures
-        )
+        """Return True if the host is to download its parts from the registry. Otherwise they are sent over SSH."""
+        if str(view.spec.registry.distribution) != "Sync":
+            return False
+        if host.name == registry.name or view.failing(registry):
+            return False
+        has_failed = self.key(host.name, FETCH) in view.failures
+        return _same_architecture(host, registry) and not has_failed
+
+    def _can_download_update(self, view: ClusterView, host: HostView) -> bool:
+        """Return True if the host can download the parts of its next update from the registry now."""
+        registry = view.registry
+        if registry is None or not _registry_offers_parts(view, host, registry):
+            return False
+        if next_intermediate(view, host) is not None:  # the registry offers only the parts of the spec's images
+            return False
+        return self._can_download(view, host, registry)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Bring the parts to the host, or install them and the host's own files."""
+        """Bring the parts to the host, offer them from there, or install them and the host's own files."""
         host = view.hosts[action.host]
         if action.type is INSTALL:
             await self._install(context, view, host)
-            return
-        if action.type is PREPARE:
+        elif action.type is PREPARE:
             await self._prepare(context, view, host)
-            return
-        if action.type is OFFER:
-            offer = replace(_offer_of(view, host), tree=paths.registry_tree(view.name))
+        elif action.type is OFFER:
+            offer = replace(_offer_op(view, host), tree=paths.registry_tree(view.name))
             job = Job(OFFER_JOB, parts_digest(view, host), offer, timeout=600)
             await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
-            return
+        else:
+            await self._transfer(context, view, host, action)
+
+    async def _transfer(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+        """Bring the missing parts to the host: over SSH, from its peers or from the registry, as the action says."""
         parts = part_digests(view, host)
         if action.type is EXCHANGE and not view.joined(host):
             parts += common_layers(view, host)
         missing = await context.executor.missing(host.name, parts)
-        needed = tuple(p for p in parts if p in missing)
+        needed = tuple(part for part in parts if part in missing)
         if action.type is SEND:
             await context.executor.send(host.name, needed, context.progress)
-            return
-        if action.type is EXCHANGE:
+        elif action.type is EXCHANGE:
             job = _exchange_job(view, action, await context.executor.pieces(needed))
             await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
         else:
             await context.executor.run(host.name, _fetch_job(view, host, needed), reason=Reason.REGISTRY_FAILED)
 
     async def _prepare(self, context: Context, view: ClusterView, host: HostView) -> None:
-        job, registry = _preparation(view, host), view.registry
+        """Bring the parts of the host's next update to it, and unpack them beside what it runs."""
+        job = _preparation(view, host)
         assert isinstance(job.op, PrepareUpdate)
         missing = tuple(sorted(await context.executor.missing(host.name, job.op.parts)))
-        offered = registry is not None and registry.done("registry-parts", parts_digest(view, host)) and registry_serves(view, registry)
-        if missing and registry and offered and next_intermediate(view, host) is None and self._can_download(view, host, registry):
+        if missing and self._can_download_update(view, host):
             await context.executor.run(host.name, _fetch_job(view, host, missing), reason=Reason.REGISTRY_FAILED)
         else:
             await context.executor.send(host.name, missing, context.progress)
         await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
 
     async def _install(self, context: Context, view: ClusterView, host: HostView) -> None:
+        """Unpack the parts unless that was done, then write the files that are rendered for this host."""
         root = paths.rootfs(view.name)
         if not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
-            keep = len(view.desired) > 1 and any(h.name == host.name for h in view.registry_hosts)  # for the registry to offer them
-            op = InstallRootfs(root, part_digests(view, host), keep_parts=keep)
-            await context.executor.run(
-                host.name, Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900), reason=Reason.DISTRIBUTION_FAILED
-            )
-        files = tuple(File(f"{root}/{f.path}", f.content, f.mode) for f in rootfs_files(view, host))
-        job = Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
-        await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
+            is_registry_host = any(other.name == host.name for other in view.registry_hosts)
+            will_offer_parts = is_registry_host and len(view.desired) > 1
+            op = InstallRootfs(root, part_digests(view, host), keep_parts=will_offer_parts)
+            parts_job = Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900)
+            await context.executor.run(host.name, parts_job, reason=Reason.DISTRIBUTION_FAILED)
+        files = tuple(File(f"{root}/{file.path}", file.content, file.mode) for file in rootfs_files(view, host))
+        files_job = Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
+        await context.executor.run(host.name, files_job, reason=Reason.DISTRIBUTION_FAILED)
 
 
 def _preparation(view: ClusterView, host: HostView) -> Job:
-    """The job that unpacks what the host's next step needs: kubeadm of a version on the way, or the root file system."""
-    if (image := next_intermediate(view, host)) is not None:
-        return preparation_job(PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, "control-plane"))
-    return preparation_job(next_rootfs(view, host))
+    """Return the job that unpacks the host's next update: an intermediate version's kubeadm, or the rootfs."""
+    image = next_intermediate(view, host)
+    if image is None:
+        return preparation_job(next_rootfs(view, host))
+    op = PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, "control-plane")
+    return preparation_job(op)
+
+
+def _registry_offers_parts(view: ClusterView, host: HostView, registry: HostView) -> bool:
+    """Return True if the registry listens, and has the parts that this host needs."""
+    return registry.done(PARTS_JOB, parts_digest(view, host)) and registry_serves(view, registry)
 
 
 def _fetch_job(view: ClusterView, host: HostView, parts: tuple[str, ...]) -> Job:
+    """Return the job with which a host downloads these parts from the registry."""
     assert view.registry is not None
     server = f"{view.registry.node_ip}:{view.spec.registry.port}"
     op = FetchParts(server, PARTS_REPOSITORY, parts, registry_user(view), view.registry_password)
@@ -191,60 +235,94 @@ def _fetch_job(view: ClusterView, host: HostView, parts: tuple[str, ...]) -> Job
 
 
 def _exchange_job(view: ClusterView, action: Action, parts: tuple[Pieces, ...]) -> Job:
+    """Return the job with which a host downloads parts from the action's sources, and serves them in turn.
+
+    The registry host is its fallback, unless that is one of the sources.
+    """
     assert view.registry is not None
     host = view.hosts[action.host]
     addresses = tuple(view.hosts[name].node_ip for name in action.sources)
-    reserve = "" if view.registry.name in action.sources else view.registry.node_ip
-    op = ExchangeParts(_offer_of(view, host), parts, addresses, reserve)
+    fallback = "" if view.registry.name in action.sources else view.registry.node_ip
+    op = ExchangeParts(_offer_op(view, host), parts, addresses, fallback)
     return Job(EXCHANGE_JOB, parts_digest(view, host), op, timeout=3600)
 
 
 def exchange_ring(view: ClusterView) -> tuple[str, ...]:
-    """The registry host, then the hosts that lack parts and download them from it and from one another. Empty if the registry is to serve them.
+    """Return the names of the hosts that exchange parts: the registry host, and then those that lack parts.
 
-    Each host tries this once for the same parts.
+    The ring is empty if the registry is to serve the parts instead. An exchange that has begun goes on with fewer than
+    `EXCHANGE_MIN_HOSTS` hosts.
     """
     registry = view.registry
-    if (
-        registry is None
-        or not registry.done(CLAIM_JOB)
-        or view.failing(registry)
-        or not view.images_for(registry)
-        or str(view.spec.registry.distribution) != "Sync"
-        or EXCHANGE_PORT in (view.spec.registry.port, view.spec.endpoint.port)
-        or _ended(registry, OFFER_JOB, parts_digest(view, registry), "failed")
-    ):
+    if registry is None or not _can_seed_exchange(view, registry):
         return ()
-    lacking = [h.name for h in view.desired if h.name != registry.name and _takes_part(view, h, registry)]
-    begun = any(view.hosts[name].running(EXCHANGE_JOB, parts_digest(view, registry)) for name in lacking)
-    return (registry.name, *lacking) if begun or len(lacking) >= EXCHANGE_MIN_HOSTS else ()
+    peers = [host.name for host in view.desired if _joins_exchange(view, host, registry)]
+    has_begun = any(view.hosts[name].running(EXCHANGE_JOB, parts_digest(view, registry)) for name in peers)
+    if has_begun or len(peers) >= EXCHANGE_MIN_HOSTS:
+        return (registry.name, *peers)
+    return ()
 
 
-def _takes_part(view: ClusterView, host: HostView, registry: HostView) -> bool:
-    if host.facts is None or registry.facts is None or host.facts.arch != registry.facts.arch or view.failing(host):
+def _can_seed_exchange(view: ClusterView, registry: HostView) -> bool:
+    """Return True if the registry host can be the first source of an exchange, and has not failed at that."""
+    if not registry.done(CLAIM_JOB) or view.failing(registry) or not view.images_for(registry):
         return False
-    tried = _ended(host, EXCHANGE_JOB, parts_digest(view, host), "done", "failed")
-    return bool(view.images_for(host)) and not tried and not parts_present(view, host)
+    if str(view.spec.registry.distribution) != "Sync":
+        return False
+    is_port_taken = EXCHANGE_PORT in (view.spec.registry.port, view.spec.endpoint.port)
+    if is_port_taken:
+        return False
+    return not _ended(registry, OFFER_JOB, parts_digest(view, registry), "failed")
+
+
+def _joins_exchange(view: ClusterView, host: HostView, registry: HostView) -> bool:
+    """Return True if the host lacks parts that it can get from its peers. It tries that once for the same parts."""
+    if host.name == registry.name or not _same_architecture(host, registry) or view.failing(host):
+        return False
+    has_tried = _ended(host, EXCHANGE_JOB, parts_digest(view, host), "done", "failed")
+    if not view.images_for(host) or has_tried:
+        return False
+    return not parts_present(view, host)
+
+
+def _same_architecture(host: HostView, other: HostView) -> bool:
+    """Return True if both hosts answer, and have the same architecture."""
+    if host.facts is None or other.facts is None:
+        return False
+    return host.facts.arch == other.facts.arch
 
 
 def _ended(host: HostView, step: str, identity: str, *states: str) -> bool:
-    entry = host.facts.journal.get(step) if host.facts is not None else None
+    """Return True if the host's journal has this step with this digest, in one of these states."""
+    if host.facts is None:
+        return False
+    entry = host.facts.journal.get(step)
     return entry is not None and entry.digest == identity and entry.state in states
 
 
 def sources(ring: Sequence[str], place: int) -> tuple[str, ...]:
-    """The hosts 1, 2, 4, 8, … places before this one. So a host serves as few others as it has sources, and pieces reach all hosts in few steps."""
-    return tuple(ring[place - (1 << power)] for power in range((len(ring) - 1).bit_length()))
+    """Return the hosts from which the one at this place of the ring downloads: those 1, 2, 4, 8, … places before it.
+
+    So a host serves as few others as it has sources, and pieces reach all hosts in few steps.
+    """
+    count = (len(ring) - 1).bit_length()
+    distances = [1 << power for power in range(count)]
+    return tuple(ring[place - distance] for distance in distances)  # a negative index wraps around
 
 
-def _offer_of(view: ClusterView, host: HostView) -> OfferParts:
+def _offer_op(view: ClusterView, host: HostView) -> OfferParts:
+    """Return the operation with which a host serves parts to its peers."""
     # Hosts send the token to one another. It tells nothing about the registry's password.
     return OfferParts(host.node_ip, EXCHANGE_PORT, token=digest("exchange-parts", view.registry_password))
 
 
-def _offers(host: HostView) -> bool:
+def _offers_to_peers(host: HostView) -> bool:
+    """Return True if the host listens on the port of the exchange."""
     return host.facts is not None and EXCHANGE_PORT in host.facts.listening
 
 
-def _waiting_for_pki(view: ClusterView) -> str:
-    return "" if view.pki is not None else "the certificate authorities and the registry's password"
+def _waiting_for_pki(view: ClusterView) -> str | None:
+    """Return what an action that needs the cluster's keys waits for, as a plain text; None once they exist."""
+    if view.pki is None:
+        return "the certificate authorities and the registry's password"
+    return None

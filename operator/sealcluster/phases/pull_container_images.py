@@ -1,12 +1,17 @@
-"""Pull the container images that a host's role needs, while other hosts initialise or join. No join waits for a pull that keeps failing."""
+"""Pull the container images that a host's role needs, while other hosts initialise or join.
+
+No join waits for a pull that keeps failing.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import chain
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest_items
+from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, RefreshImages
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
@@ -24,65 +29,97 @@ REFRESH_JOB = "refresh-images"
 
 
 class PullContainerImages(Phase):
-    """Images come from the cluster's registry, except for layers that a host has got from other hosts."""
+    """The phase that pulls container images from the cluster's registry.
+
+    Layers that a host has got from other hosts are not downloaded again.
+    """
 
     name = PULL_CONTAINER_IMAGES
     title = "pulling container images"
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Hosts that have a container runtime and have not joined yet, and hosts that are being updated."""
+        """Plan a pull for each bootstrapped host that has not joined, and for each host that is being updated."""
         actions = []
         done = 0
         for host in view.desired:
-            updating = host.name in view.updates.updating
-            if not (rootfs_ready(view, host) if updating else bootstrapped(view, host)):
+            is_updating = host.name in view.updates.updating
+            can_pull = rootfs_ready(view, host) if is_updating else bootstrapped(view, host)
+            if not can_pull:
                 continue
-            if (view.joined(host) and not updating) or pulled(view, host):
+            is_up_to_date_node = view.joined(host) and not is_updating
+            if is_up_to_date_node or pulled(view, host):
                 done += 1
             else:
                 actions.append(Action(self.name, PULL, host.name, why="the host lacks them", job=PULL_JOB))
-        return PhasePlan((*actions, *self._refreshes(view)), done=done, total=len(view.desired))
+        return PhasePlan((*actions, *self._plan_refreshes(view)), done=done, total=len(view.desired))
 
-    def _refreshes(self, view: ClusterView) -> Iterator[Action]:
+    def _plan_refreshes(self, view: ClusterView) -> Iterator[Action]:
+        """Plan another pull on each host that may have cached a tag that names another container image now."""
         moved = _moved_tags(view)
-        identity = digest_items(moved.items()) if moved else ""
-        for host in view.desired if moved else ():
-            has_images = host.facts is not None and (view.joined(host) or pulled(view, host))
-            if has_images and not host.maintenance and not host.done(REFRESH_JOB, identity):
-                waiting_for = "" if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE
-                yield Action(
-                    self.name, REFRESH, host.name, why="their tags name other images now", waiting_for=waiting_for, job=REFRESH_JOB
-                )
+        if not moved:
+            return
+        identity = digest_items(moved.items())
+        for host in view.desired:
+            if host.facts is None:
+                continue
+            has_images = view.joined(host) or pulled(view, host)
+            if not has_images or host.maintenance or host.done(REFRESH_JOB, identity):
+                continue
+            yield Action(
+                self.name,
+                REFRESH,
+                host.name,
+                why="their tags name other images now",
+                waiting_for=None if hosts_file_written(view, host) else waits.ITS_HOSTS_FILE,
+                job=REFRESH_JOB,
+            )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One job per host."""
+        """Run the job that pulls or refreshes the container images of one host."""
         host = view.hosts[action.host]
-        registry = f"{view.spec.registry.domain}:{view.spec.registry.port}"
-        if action.type is REFRESH:
-            moved = _moved_tags(view)
-            job = Job(REFRESH_JOB, digest_items(moved.items()), RefreshImages(registry, tuple(moved)), timeout=1200)
-            await context.executor.run(host.name, job, reason=Reason.CONTAINER_IMAGE_PULL_FAILED)
-            return
-        op = pull_op(view, host)
-        if not view.initialized and view.init_host is not None and view.init_host.name == host.name:
-            op = replace(op, role="first")  # it pulls the add-ons while it waits for its control plane
-        if host.facts is not None and EXCHANGE_JOB in host.facts.journal and not view.joined(host):
-            images = filter(view.is_pod_network, view.images_for(host))
-            network = (f"{registry}/{name}:{tag}" for image in images for name, tag in image.registry.tags())
-            op = replace(op, layers=common_layers(view, host), optional=tuple(network))
-        await context.executor.run(
-            host.name, Job(PULL_JOB, pull_digest(view, host), op, timeout=1200), reason=Reason.CONTAINER_IMAGE_PULL_FAILED
-        )
+        job = _refresh_job(view) if action.type is REFRESH else _pull_job(view, host)
+        await context.executor.run(host.name, job, reason=Reason.CONTAINER_IMAGE_PULL_FAILED)
+
+
+def _pull_job(view: ClusterView, host: HostView) -> Job:
+    """Return the job that pulls the host's container images. It first imports the layers that came from other hosts."""
+    op = pull_op(view, host)
+    runs_init = not view.initialized and view.init_host is not None and view.init_host.name == host.name
+    if runs_init:
+        op = replace(op, role="first")  # it pulls the add-ons while it waits for its control plane
+    has_exchanged = host.facts is not None and EXCHANGE_JOB in host.facts.journal
+    if has_exchanged and not view.joined(host):
+        network_images = []
+        for image in view.images_for(host):
+            if view.is_pod_network(image):
+                network_images += [f"{_registry_address(view)}/{name}:{tag}" for name, tag in image.registry.tags()]
+        op = replace(op, layers=common_layers(view, host), optional=tuple(network_images))
+    return Job(PULL_JOB, pull_digest(view, host), op, timeout=1200)
+
+
+def _refresh_job(view: ClusterView) -> Job:
+    """Return the job that pulls the moved tags again."""
+    moved = _moved_tags(view)
+    op = RefreshImages(_registry_address(view), tuple(moved))
+    return Job(REFRESH_JOB, digest_items(moved.items()), op, timeout=1200)
+
+
+def _registry_address(view: ClusterView) -> str:
+    return f"{view.spec.registry.domain}:{view.spec.registry.port}"
 
 
 def _moved_tags(view: ClusterView) -> dict[str, str]:
-    """Tags of application and patch images that have named other container images before, with their digests.
+    """Return the tags of application and patch images that named other container images before, with their digests.
 
     Those of the rootfs image are left out: each host pulls them in its own update.
     """
     registry = view.registry
-    if registry is None or registry.facts is None or not registry.facts.moved_tags or not tree_ready(view, registry):
+    if registry is None or registry.facts is None:
         return {}
-    images = (image for several in view.images.values() for image in several if image.type != "rootfs")
-    tags = {f"{name}:{tag}" for image in images for name, tag in image.registry.tags()}
+    if not registry.facts.moved_tags or not tree_ready(view, registry):
+        return {}
+    tags: set[str] = set()
+    for image in chain.from_iterable(view.images.values()):
+        if image.type != "rootfs":
+            tags.update(f"{name}:{tag}" for name, tag in image.registry.tags())
     return {tag: target for tag, target in sorted(registry.facts.moved_tags.items()) if tag in tags}

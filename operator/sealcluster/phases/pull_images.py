@@ -12,7 +12,7 @@ PULL = ActionType("pull", "pull images for {subject}", Stops.NOTHING)
 
 
 class PullClusterImages(Phase):
-    """Hosts are changed only after all images were found and checked."""
+    """The phase that pulls and verifies the cluster images. No host is changed before all of them have passed."""
 
     name = PULL_IMAGES
     title = "pulling images"
@@ -23,18 +23,18 @@ class PullClusterImages(Phase):
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """One action for each architecture that is not resolved yet."""
+        """Plan one pull for each architecture that is not resolved yet."""
         if not view.spec.images:
             return PhasePlan()
-        needed = sorted({view.arch_of(h) for h in view.desired} & set(ARCHITECTURES))
+        needed = sorted({view.arch_of(host) for host in view.desired} & set(ARCHITECTURES))
         actions = tuple(pull_action(arch) for arch in needed if arch not in view.images)
         return PhasePlan(actions, done=len(needed) - len(actions), total=max(len(needed), 1))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Pull and verify. No host is involved."""
+        """Pull and verify the images of one architecture. No host is involved."""
         await context.resolve_images(action.subject)
 
 
 def pull_action(arch: str) -> Action:
-    """Pull the images for one architecture."""
+    """Return the action that pulls the images for one architecture."""
     return Action(PullClusterImages.name, PULL, why="they are not in the content store", subject=arch)

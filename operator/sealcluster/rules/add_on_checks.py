@@ -1,4 +1,4 @@
-"""Why an application must not be applied, or Kubernetes not be upgraded beneath an add-on. Pure."""
+"""Checks that refuse an application, or an upgrade of Kubernetes that an add-on does not support. Pure."""
 
 from __future__ import annotations
 
@@ -34,17 +34,22 @@ def check_application(view: ClusterView, image: ImageInfo) -> None:
     _check_single_network(view, image)
     if not is_add_on(view.spec, image):
         if entry.values or entry.values_from:
-            raise _invalid(f"{path}.values: image {image.name} has commands of its own, and takes no values", "use env or spec.configs")
+            message = f"{path}.values: image {image.name} has commands of its own, and takes no values"
+            raise _invalid(message, "use env or spec.configs")
         return
-    if name := add_on_name(entry.ref):
-        for error in value_errors(view.spec, name, given_values(view, entry), f"{path}.values"):
+    built_in_name = add_on_name(entry.ref)
+    if built_in_name:
+        for error in value_errors(view.spec, built_in_name, given_values(view, entry), f"{path}.values"):
             raise _invalid(str(error), "correct the add-on's values")
-        _check_cluster(view, entry, image)
-    wanted_add_on(view, image.name)
+        _check_cluster_settings(view, entry, image)
+    wanted_add_on(view, image.name)  # it raises if the values or templates cannot be read
 
 
 def check_version(view: ClusterView, image: ImageInfo) -> None:
-    """Raise TerminalError if this add-on does not support the spec's version of Kubernetes, unless it is only to be installed once."""
+    """Raise TerminalError if this add-on does not support the spec's version of Kubernetes.
+
+    An add-on that is only to be installed once is never refused.
+    """
     entry = view.spec.image(image.name)
     if entry is None or entry.mode is ApplicationMode.INSTALL_ONCE:
         return
@@ -52,9 +57,11 @@ def check_version(view: ClusterView, image: ImageInfo) -> None:
     constraint = image.labels.get(SUPPORTED_KUBERNETES, "")
     if _supports(constraint, version):
         return
-    name = add_on_name(image.ref)
-    fitting = release_for(name, version) if name else ""
-    remedy = f"set its ref to {fitting}, which does" if fitting else "use another version of it or of Kubernetes"
+    built_in_name = add_on_name(image.ref)
+    fitting_ref = release_for(built_in_name, version) if built_in_name else None
+    remedy = "use another version of it or of Kubernetes"
+    if fitting_ref is not None:
+        remedy = f"set its ref to {fitting_ref}, which does"
     raise TerminalError(
         f"the add-on {image.name} ({image.ref}) supports Kubernetes {constraint[:80]}, but not {version}",
         reason=Reason.UPGRADE_NOT_SUPPORTED,
@@ -63,7 +70,10 @@ def check_version(view: ClusterView, image: ImageInfo) -> None:
 
 
 def check_new_cluster(view: ClusterView) -> None:
-    """Raise TerminalError for the first application of a new cluster that would be refused later, when hosts were changed."""
+    """Raise TerminalError for the first application of a new cluster that cannot be applied.
+
+    Without this check, the application would be refused only after hosts were changed.
+    """
     for image in view.applications:
         check_application(view, image)
         if is_add_on(view.spec, image):
@@ -71,8 +81,10 @@ def check_new_cluster(view: ClusterView) -> None:
 
 
 def obstacles_to_upgrade(view: ClusterView, phase: str) -> Iterator[Problem]:
-    """Yield a problem for each managed add-on that does not support the version to which the hosts are about to be upgraded."""
-    if version_numbers(view.destination or view.version)[:2] <= version_numbers(view.state.version)[:2]:
+    """Yield a problem for each managed add-on that does not support the minor version of the coming upgrade."""
+    wanted_minor = version_numbers(view.destination or view.version)[:2]
+    running_minor = version_numbers(view.state.version)[:2]
+    if wanted_minor <= running_minor:
         return
     for image in view.applications:
         if not is_add_on(view.spec, image):
@@ -83,61 +95,91 @@ def obstacles_to_upgrade(view: ClusterView, phase: str) -> Iterator[Problem]:
             yield Problem(error.reason, error.message, phase=phase, remedy=error.remedy, cluster=True)
 
 
-def release_for(name: str, kubernetes: str) -> str:
-    """Return the reference of the newest release of a built-in add-on that supports this version; empty if none does."""
+def release_for(name: str, kubernetes: str) -> str | None:
+    """Return the reference of the newest release of a built-in add-on that supports this Kubernetes, or None."""
     releases = add_on_sources(name)["releases"]
     fitting = [release for release, constraint in releases.items() if _supports(constraint, kubernetes)]
-    return f"{name}:v{max(fitting, key=version_numbers)}" if fitting else ""
+    if not fitting:
+        return None
+    return f"{name}:v{max(fitting, key=version_numbers)}"
 
 
 def _supports(constraint: str, version: str) -> bool:
-    """Return False only if both can be read and do not match. Helm has the last word on a chart's own constraint."""
+    """Return True unless the version violates the constraint.
+
+    If one of them cannot be parsed, the version passes: Helm has the last word on a chart's own constraint.
+    """
+    if not constraint:
+        return True
     try:
-        return not constraint or satisfies(constraint, version)
+        return satisfies(constraint, version)
     except ValueProblem:
         return True
 
 
 def _check_removal(view: ClusterView, image: ImageInfo, path: str) -> None:
+    """Refuse to remove the pod network, and any application that is not an add-on."""
     if view.is_pod_network(image):
-        raise _invalid(f"{path}.mode: {image.name} is the pod network, and all pods would lose theirs", "take mode: Remove back")
+        message = f"{path}.mode: {image.name} is the pod network, and all pods would lose theirs"
+        raise _invalid(message, "take mode: Remove back")
     if not is_add_on(view.spec, image):
-        remedy = "delete its objects yourself, and then its entry"
-        raise _invalid(f"{path}.mode: image {image.name} has commands of its own, so nobody knows what they have installed", remedy)
+        message = f"{path}.mode: image {image.name} has commands of its own, so nobody knows what they have installed"
+        raise _invalid(message, "delete its objects yourself, and then its entry")
 
 
 def _check_single_network(view: ClusterView, image: ImageInfo) -> None:
-    """Refuse a second pod network before its first installation. The first of a new cluster goes ahead."""
+    """Refuse a second pod network before its first installation. If none is installed, the first in the spec passes."""
     if not view.is_pod_network(image) or image.name in view.state.guests:
         return
     networks = [other.name for other in view.applications if view.is_pod_network(other)]
-    first = next((name for name in networks if name in view.state.guests), networks[0])
+    installed = [name for name in networks if name in view.state.guests]
+    first = installed[0] if installed else networks[0]
     if first != image.name:
-        remedy = f"remove one of them from spec.images; if {image.name} only adds to {first}, set podNetwork: false for it"
-        raise _invalid(f"spec.images has two pod networks, {first} and {image.name}", remedy)
+        raise _invalid(
+            f"spec.images has two pod networks, {first} and {image.name}",
+            f"remove one of them from spec.images; if {image.name} only adds to {first}, set podNetwork: false for it",
+        )
 
 
-def _check_cluster(view: ClusterView, entry: ClusterImage, image: ImageInfo) -> None:
+def _check_cluster_settings(view: ClusterView, entry: ClusterImage, image: ImageInfo) -> None:
     """Refuse a built-in add-on that would start, but not work with the cluster's settings."""
-    name, documents = add_on_name(entry.ref), view.spec.kubeadm
-    if name == CILIUM and _goes_without_kube_proxy(view) and not effective_values(view, entry, image)["replaceKubeProxy"]:
-        raise _invalid("spec.kubeadm leaves kube-proxy out, so no Service would answer", "set the value replaceKubeProxy of cilium to true")
-    lacks_strict_arp = name == "metallb" and not field_at(documents.kube_proxy, "ipvs", "strictARP")
-    if lacks_strict_arp and documents.kube_proxy.get("mode", cluster_inputs(view).proxy_mode) == "ipvs":
-        problem = "with kube-proxy in IPVS mode, every host would answer for the addresses of metallb"
-        raise _invalid(problem, "set spec.kubeadm.kubeProxy.ipvs.strictARP to true")
-    if name == "metrics-server" and effective_values(view, entry, image)["verifyKubelets"] and not _kubelets_are_verifiable(view):
-        problem = "the kubelets of this cluster sign their own certificates, so metrics-server cannot verify them"
-        raise _invalid(problem, "to read their metrics all the same, set its value verifyKubelets to false")
+    name = add_on_name(entry.ref)
+    if name == CILIUM and _kube_proxy_is_disabled(view):
+        replaces_kube_proxy = effective_values(view, entry, image)["replaceKubeProxy"]
+        if not replaces_kube_proxy:
+            message = "spec.kubeadm leaves kube-proxy out, so no Service would answer"
+            raise _invalid(message, "set the value replaceKubeProxy of cilium to true")
+    if name == "metallb" and _uses_ipvs_without_strict_arp(view):
+        message = "with kube-proxy in IPVS mode, every host would answer for the addresses of metallb"
+        raise _invalid(message, "set spec.kubeadm.kubeProxy.ipvs.strictARP to true")
+    if name == "metrics-server":
+        verifies_kubelets = effective_values(view, entry, image)["verifyKubelets"]
+        if verifies_kubelets and not _kubelets_are_verifiable(view):
+            message = "the kubelets of this cluster sign their own certificates, so metrics-server cannot verify them"
+            raise _invalid(message, "to read their metrics all the same, set its value verifyKubelets to false")
 
 
-def _goes_without_kube_proxy(view: ClusterView) -> bool:
+def _kube_proxy_is_disabled(view: ClusterView) -> bool:
+    """Return True if `spec.kubeadm` skips the phase that installs kube-proxy, or disables it."""
     skipped = view.spec.kubeadm.init.get("skipPhases") or ()
     return "addon/kube-proxy" in skipped or bool(field_at(view.spec.kubeadm.cluster, "proxy", "disabled"))
 
 
+def _uses_ipvs_without_strict_arp(view: ClusterView) -> bool:
+    """Return True if kube-proxy runs in IPVS mode, and `strictARP` is off."""
+    kube_proxy = view.spec.kubeadm.kube_proxy
+    if field_at(kube_proxy, "ipvs", "strictARP"):
+        return False
+    return bool(kube_proxy.get("mode", cluster_inputs(view).proxy_mode) == "ipvs")
+
+
 def _kubelets_are_verifiable(view: ClusterView) -> bool:
-    is_hardened = view.state.hardened or not (view.initialized or view.state.adopted or view.spec.adopt or view.state.rebuild)
+    """Return True if the cluster's CA signs the kubelets' serving certificates.
+
+    That is the default in a hardened cluster, and every new cluster is hardened.
+    """
+    is_existing_cluster = view.initialized or view.state.adopted or view.spec.adopt or view.state.rebuild
+    is_hardened = view.state.hardened or not is_existing_cluster
     return bool(view.spec.kubeadm.kubelet.get("serverTLSBootstrap", is_hardened))
 
 

@@ -1,4 +1,4 @@
-"""What an add-on is to be: its values, its rendered files and its charts, and the identity of all that. Pure."""
+"""The desired state of an add-on: its values, its rendered files, its charts, and their digest. Pure."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ VERSION = "version"
 FILES = "files"
 VALUE_PREFIX = "values."
 """Keys of `AddOn.inputs`."""
-_SHORT = 12
+_SHORT_DIGEST_LENGTH = 12
 _MAX_VALUES = 4 << 20
 _parsed: SizedCache[str] = SizedCache(4 << 20)
 """Values as JSON, by their YAML. Every plan needs them."""
@@ -54,38 +54,46 @@ class AddOn:
 
     @property
     def digest(self) -> str:
-        """The identity of everything that it is made from."""
+        """The digest of everything that it is made from."""
         return digest_items(self.inputs.items())
 
 
 def wanted_add_on(view: ClusterView, name: str) -> AddOn:
     """Return the add-on with this name. Raises TerminalError if its values or templates cannot be read."""
     # Each architecture has an image of its own. All have the same manifests.
-    image = next(image for image in view.images[min(view.images)] if image.name == name)
+    architecture = min(view.images)
+    image = next(image for image in view.images[architecture] if image.name == name)
     entry = view.spec.image(name)
     assert entry is not None
-    values, env = given_values(view, entry), add_on_env(view, image)
+    values = given_values(view, entry)
+    env = add_on_env(view, image)
     if entry == operator_entry(view.spec):
         values = operator_values(view.name, view.spec, values)
-    data = {"Values": {**env, **effective_values(view, entry, image)}, "Cluster": _cluster_data(view)}
-    files = add_on_files(view, image, env, data)
+    template_data = {"Values": {**env, **effective_values(view, entry, image)}, "Cluster": _cluster_data(view)}
+    files = add_on_files(view, image, env, template_data)
     paths = [*image.small_files, *image.templates, *image.opaque, *(file.path for file in files)]
     found = [replace(chart, namespace=image.labels.get(NAMESPACE, chart.namespace)) for chart in charts_in(paths)]
-    charts, value_files = _charts(entry, found, values)
+    charts, value_files = _charts_with_values(entry, found, values)
+
+    inputs = {VERSION: image.digest, FILES: digest(files_digest(files), *(chart.namespace for chart in charts))}
+    for key, value in values.items():
+        inputs[f"{VALUE_PREFIX}{key}"] = json.dumps(value, sort_keys=True)
     # People who can read the inventory must not be able to try out passwords against it.
     salt = view.registry_password
-    inputs = {VERSION: image.digest, FILES: digest(files_digest(files), *(chart.namespace for chart in charts))}
-    inputs |= {f"{VALUE_PREFIX}{key}": json.dumps(value, sort_keys=True) for key, value in values.items()}
-    short = {key: digest(salt, text)[:_SHORT] for key, text in inputs.items()}
-    return AddOn(image, (*files, *value_files), charts, KUSTOMIZATION in paths, short)
+    input_digests = {key: digest(salt, text)[:_SHORT_DIGEST_LENGTH] for key, text in inputs.items()}
+    return AddOn(image, (*files, *value_files), charts, kustomized=KUSTOMIZATION in paths, inputs=input_digests)
 
 
 def given_values(view: ObservedCluster, entry: ClusterImage) -> dict[str, Any]:
-    """Return the values of an entry, with those from Secrets and ConfigMaps. Raises TerminalError if one of these is no YAML map."""
+    """Return the values of an entry, merged over those of its referenced Secrets and ConfigMaps.
+
+    Raises TerminalError if a referenced text is not a YAML map.
+    """
     values: dict[str, Any] = {}
     for source in entry.values_from or ():
         kind, name, key = source.place
-        values = merged(values, _read_values(view.config_texts.get(source.place, ""), f"the key {key} of {kind} {name}"))
+        text = view.config_texts.get(source.place, "")
+        values = merged(values, _read_values(text, f"the key {key} of {kind} {name}"))
     return dict(merged(values, entry.values or {}))
 
 
@@ -96,20 +104,31 @@ def effective_values(view: ObservedCluster, entry: ClusterImage, image: ImageInf
     return dict(merged(defaults, given))
 
 
-def _read_values(text: str, what: str) -> dict[str, Any]:
-    def as_json() -> str:
-        try:
-            documents = [document for document in yaml_reader.load_manifests(text, _MAX_VALUES) if document is not None]
-            problem = "" if len(documents) < 2 and all(isinstance(document, dict) for document in documents) else "is not one map"
-            result = json.dumps(documents[0] if documents else {})
-        except (*yaml_reader.UNREADABLE, TypeError) as error:
-            problem = yaml_reader.describe(error)
-        if problem:
-            raise TerminalError(f"reading values: {what} {problem}", reason=Reason.INVALID_SPEC, remedy="write the values as a YAML map")
-        return result
-
-    values: dict[str, Any] = json.loads(_parsed.get(digest(text), as_json, len))
+def _read_values(text: str, origin: str) -> dict[str, Any]:
+    """Parse a YAML map of values. The cache holds it as JSON, so each caller gets a copy of its own."""
+    as_json = _parsed.get(digest(text), lambda: _values_as_json(text, origin), len)
+    values: dict[str, Any] = json.loads(as_json)
     return values
+
+
+def _values_as_json(text: str, origin: str) -> str:
+    """Return a YAML map as JSON. Raises TerminalError, which names the `origin` of the text, for anything else."""
+    problem: str | None = None
+    try:
+        documents = [document for document in yaml_reader.load_manifests(text, _MAX_VALUES) if document is not None]
+        values = documents[0] if documents else {}
+        if len(documents) > 1 or not isinstance(values, dict):
+            problem = "is not one map"
+        result = json.dumps(values)
+    except (*yaml_reader.UNREADABLE, TypeError) as error:
+        problem = yaml_reader.describe(error)
+    if problem is not None:
+        raise TerminalError(
+            f"reading values: {origin} {problem}",
+            reason=Reason.INVALID_SPEC,
+            remedy="write the values as a YAML map",
+        )
+    return result
 
 
 def _cluster_data(view: ClusterView) -> dict[str, object]:
@@ -118,16 +137,29 @@ def _cluster_data(view: ClusterView) -> dict[str, object]:
     return {"hasLoadBalancers": "metallb" in names}
 
 
-def _charts(entry: ClusterImage, found: list[Chart], values: Mapping[str, Any]) -> tuple[tuple[Chart, ...], list[File]]:
-    """Return the charts as they are installed, and a file with the spec's values for each. Of several, each has its own key."""
-    charts, files = [], []
-    if add_on_name(entry.ref) in ADD_ONS:  # their other values are for the recipe's templates
+def _charts_with_values(
+    entry: ClusterImage,
+    found: list[Chart],
+    values: Mapping[str, Any],
+) -> tuple[tuple[Chart, ...], list[File]]:
+    """Return the charts as they are installed, and a file with the spec's values for each.
+
+    A single chart gets all values. Each of several charts gets those under the name of its Helm release.
+    """
+    if add_on_name(entry.ref) in ADD_ONS:  # the other values of built-in add-ons are for the recipe's templates
         values = values.get("chartValues") or {}
+    charts = []
+    files = []
     for chart in found:
-        own = values if len(found) == 1 else values.get(chart.release) or {}
-        files.append(File(f"charts/{chart.release}.spec-values.json", json.dumps(own).encode()))
-        charts.append(replace(chart, values=(*chart.values, files[-1].path)))
+        chart_values = values
+        if len(found) > 1:
+            chart_values = values.get(chart.release) or {}
+        file = File(f"charts/{chart.release}.spec-values.json", json.dumps(chart_values).encode())
+        files.append(file)
+        charts.append(replace(chart, values=(*chart.values, file.path)))
     if is_chart(entry.ref):
-        namespace = entry.chart.namespace if entry.chart is not None else None
-        charts = [replace(chart, release=entry.name, namespace=namespace or entry.name) for chart in charts]
+        namespace = entry.name
+        if entry.chart is not None and entry.chart.namespace:
+            namespace = entry.chart.namespace
+        charts = [replace(chart, release=entry.name, namespace=namespace) for chart in charts]
     return tuple(charts), files

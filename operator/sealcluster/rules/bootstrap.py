@@ -15,18 +15,24 @@ INIT_CRI = "init-cri"
 
 
 def bootstrapped(view: ClusterView, host: HostView) -> bool:
-    """True if the images' init scripts ran on the host."""
+    """Return True if the images' init scripts ran on the host."""
     return bool(view.images_for(host)) and script_ran(view, host, INIT_SCRIPT)
 
 
 def script_ran(view: ClusterView, host: HostView, script: str) -> bool:
-    """True if the script ran with the files that the host has. They change if the spec is edited before the host has joined."""
-    ran = host.facts is not None and host.done(script, view.updates.revision(host).script(script))
-    return ran and (view.joined(host) or (host.facts is not None and host.facts.after(script, ROOTFS_FILES_JOB)))
+    """Return True if the script ran with the files that the host has.
+
+    The files change if the spec is edited before the host has joined. The script must then run again.
+    """
+    if host.facts is None:
+        return False
+    if not host.done(script, view.updates.revision(host).script(script)):
+        return False
+    return view.joined(host) or host.facts.after(script, ROOTFS_FILES_JOB)
 
 
 def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = False) -> Job:
-    """The job that runs an image's script the way its author expects."""
+    """Return the job that runs an image's script the way its author expects."""
     revision = view.updates.revision(host)
     op = RunScript(
         f"{paths.rootfs(view.name)}/scripts",
@@ -42,5 +48,8 @@ def script_job(view: ClusterView, host: HostView, name: str, *, joined: bool = F
 
 
 def reserved_ports(view: ClusterView) -> tuple[str, ...]:
-    """Ports that the cluster needs on its hosts: API server, registry, etcd, kubelet to scheduler (10248-10259), node ports."""
+    """Return the ports that the cluster needs on its hosts.
+
+    They are those of the API server, the registry, etcd, the components from kubelet to scheduler, and the node ports.
+    """
     return (str(view.spec.endpoint.port), str(view.spec.registry.port), "2379-2381", "10248-10259", "30000-32767")

@@ -13,9 +13,6 @@ COPY_JOB = "registry-copy"
 
 
 def tree_ready(view: ClusterView, host: HostView) -> bool:
-    """True if the registry on this host holds everything that the images bring."""
-    return (
-        bool(view.desired_images(host))
-        and not view.unresolved_architecture
-        and host.done(TREE_JOB, digest(view.registry_tree.digest_source))
-    )
+    """Return True if the registry on this host holds all container images of the cluster images."""
+    is_content_known = bool(view.desired_images(host)) and not view.unresolved_architecture
+    return is_content_known and host.done(TREE_JOB, digest(view.registry_tree.digest_source))

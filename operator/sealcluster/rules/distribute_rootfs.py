@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images import image_set
+from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.journal_steps import ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.ops import Job, PrepareUpdate
 from sealcluster.core.view import ClusterView
@@ -23,36 +25,47 @@ PREPARE_JOB = "prepare-update"
 
 
 def common_layers(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Layers of the container images that every worker runs: kube-proxy, the load balancer and the pod network.
+    """Return the layers of the container images that every worker runs: kube-proxy, load balancer and pod network.
 
     They are the same for all hosts of an architecture, because hosts pass on only what they download themselves.
     """
     names = {"kube-proxy"}
-    worker = next((h for h in view.workers if view.images_for(h)), None)
+    worker = next((worker for worker in view.workers if view.images_for(worker)), None)
     if worker is not None and balancer(view, worker) != EXTERNAL:
-        names.add(balancer_image(view, worker).partition("@")[0].split("/")[-1].partition(":")[0])
+        name_and_tag = balancer_image(view, worker).partition("@")[0].split("/")[-1]
+        names.add(name_and_tag.partition(":")[0])
     images = view.desired_images(host)
-    found = [layer for i in image_set(images) for name, layer in i.registry.layers() if name.split("/")[-1] in names]
-    found += [layer for i in images if view.is_pod_network(i) for _, layer in i.registry.layers()]
-    return tuple(dict.fromkeys(found))
+    layers: list[str] = []
+    for image in image_set(images):
+        layers += [layer for repository, layer in image.registry.layers() if repository.split("/")[-1] in names]
+    for image in images:
+        if view.is_pod_network(image):
+            layers += [layer for _, layer in image.registry.layers()]
+    return tuple(dict.fromkeys(layers))
 
 
 def rootfs_ready(view: ClusterView, host: HostView) -> bool:
-    """True if the root file system on the host is the desired one."""
-    if not view.images_for(host) or not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
+    """Return True if the host has the desired root file system: its parts and its rendered files."""
+    if not view.images_for(host):
         return False
-    return host.done(ROOTFS_FILES_JOB, view.updates.rootfs_digests.get(host.name) or rootfs_digest(view, host))
+    if not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
+        return False
+    wanted = view.updates.rootfs_digests.get(host.name) or rootfs_digest(view, host)
+    return host.done(ROOTFS_FILES_JOB, wanted)
 
 
 def rootfs_digest(view: ClusterView, host: HostView) -> str:
-    """Digest of the root file system that the host must have: its parts and its rendered files."""
-    parts = [p.digest for i in image_set(view.desired_images(host)) for p in i.parts]
+    """Return the digest of the root file system that the host must have: its parts and its rendered files."""
+    parts = parts_of(image_set(view.desired_images(host)))
     return digest(*parts, files_digest(rootfs_files(view, host)))
 
 
 def known_rootfs_digest(view: ClusterView, host: HostView) -> str:
-    """`rootfs_digest`; empty while something is unknown that the files contain."""
-    if host.spec is None or view.pki is None or any(place not in view.config_texts for place in view.spec.referenced_texts()):
+    """Return `rootfs_digest`, or an empty digest while the host's files cannot be rendered."""
+    if host.spec is None or view.pki is None:
+        return ""
+    lacks_referenced_configs = any(place not in view.config_texts for place in view.spec.referenced_texts())
+    if lacks_referenced_configs:
         return ""
     try:
         return rootfs_digest(view, host)
@@ -60,18 +73,23 @@ def known_rootfs_digest(view: ClusterView, host: HostView) -> str:
         return ""
 
 
+def parts_of(images: Iterable[ImageInfo]) -> tuple[str, ...]:
+    """Return the digest of each part of these images, in order."""
+    return tuple(part.digest for image in images for part in image.parts)
+
+
 def part_digests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Parts of the rootfs and patch images for this host's architecture, in order."""
-    return tuple(p.digest for i in image_set(view.images_for(host)) for p in i.parts)
+    """Return the digest of each part of the rootfs and patch images for this host's architecture, in order."""
+    return parts_of(image_set(view.images_for(host)))
 
 
 def parts_digest(view: ClusterView, host: HostView) -> str:
-    """Digest of all parts that hosts of this architecture need."""
+    """Return one digest over all parts that hosts of this architecture need."""
     return view.updates.revision(host).parts
 
 
 def parts_present(view: ClusterView, host: HostView) -> bool:
-    """True if no part has to be sent: all are in the host's store, installed, or being installed."""
+    """Return True if no part has to be sent: all are in the host's store, installed, or being installed."""
     identity = parts_digest(view, host)
     if host.done(ROOTFS_PARTS_JOB, identity) or host.running(ROOTFS_PARTS_JOB, identity):
         return True
@@ -79,16 +97,19 @@ def parts_present(view: ClusterView, host: HostView) -> bool:
 
 
 def registry_serves(view: ClusterView, registry: HostView) -> bool:
-    """True if the registry on this host was installed and listens."""
-    return registry.facts is not None and registry.done("registry") and view.spec.registry.port in registry.facts.listening
+    """Return True if the registry on this host was installed and listens."""
+    if registry.facts is None:
+        return False
+    return registry.done("registry") and view.spec.registry.port in registry.facts.listening
 
 
 def next_rootfs(view: ClusterView, host: HostView) -> PrepareUpdate:
     """Return the operation that unpacks the spec's root file system beside the one that the host runs."""
-    parts = tuple(part.digest for image in view.updates.revision(host).images for part in image.parts)
-    return PrepareUpdate(f"{paths.rootfs(view.name)}.new", parts, view.version, "control-plane" if host.is_control_plane else "worker")
+    parts = parts_of(view.updates.revision(host).images)
+    role = "control-plane" if host.is_control_plane else "worker"
+    return PrepareUpdate(f"{paths.rootfs(view.name)}.new", parts, view.version, role)
 
 
 def preparation_job(op: PrepareUpdate) -> Job:
-    """Return the job of a preparation."""
+    """Return the job that unpacks an update ahead of the host's turn."""
     return Job(PREPARE_JOB, digest(*op.parts), op, timeout=1200)

@@ -17,22 +17,23 @@ PULL_JOB = "pull"
 
 
 def pull_op(view: ClusterView, host: HostView) -> PullImages:
-    """The pull of the container images that the role of the host needs."""
-    own_balancer = not host.is_control_plane and str(view.spec.endpoint.load_balancer) != EXTERNAL
-    extra = (balancer_image(view, host),) if own_balancer else ()
-    return PullImages(paths.rootfs(view.name), view.version, "control-plane" if host.is_control_plane else "worker", extra)
+    """Return the operation that pulls the container images that the host's role needs."""
+    runs_balancer = not host.is_control_plane and str(view.spec.endpoint.load_balancer) != EXTERNAL
+    extra_images = (balancer_image(view, host),) if runs_balancer else ()
+    role = "control-plane" if host.is_control_plane else "worker"
+    return PullImages(paths.rootfs(view.name), view.version, role, extra_images)
 
 
 def pull_digest(view: ClusterView, host: HostView) -> str:
-    """Identity of that pull."""
+    """Return the digest under which the host's journal records `pull_op`."""
     return digest(view.version, digest_role(host), *pull_op(view, host).images)
 
 
 def pulled(view: ClusterView, host: HostView) -> bool:
-    """True if a host that is being set up or updated has the container images of the spec's images.
+    """Return True if a host that is being set up or updated has the container images of the spec's images.
 
-    Another cluster image may have other content under the same tags. So a pull only counts if it came after the host got that
-    image: the registry has served the new digests since then.
+    Another cluster image may have other content under the same tags. So a pull only counts if it came after the host
+    got that image: the registry has served the new digests since then.
     """
     if host.facts is None:
         return False
@@ -42,5 +43,8 @@ def pulled(view: ClusterView, host: HostView) -> bool:
 
 
 def pulled_or_failed(view: ClusterView, host: HostView) -> bool:
-    """True if the host has its images, or failed to pull them: kubeadm and the kubelet then pull what is missing."""
+    """Return True if the host has its container images, or has failed to pull them.
+
+    After a failure, kubeadm and the kubelet pull what is missing.
+    """
     return pulled(view, host) or action_key(PULL_CONTAINER_IMAGES, host.name, PULL) in view.failures

@@ -3,7 +3,7 @@
 import pytest
 
 from sealcluster.core.images import ImageInfo
-from sealcluster.rules.applications import installs_tool, sealos_call
+from sealcluster.rules.applications import find_sealos_call, installs_tool
 
 
 @pytest.mark.parametrize(
@@ -34,9 +34,9 @@ FILES = {
     [
         ("bash entrypoint.sh", "scripts/enable.sh calls `sealos scp`"),
         ("/usr/bin/sealos exec 'modprobe nvme_tcp'", "a command calls `sealos exec`"),
-        ("bash plain.sh", ""),
-        ("kubectl apply -f manifests", ""),
+        ("bash plain.sh", None),
+        ("kubectl apply -f manifests", None),
     ],
 )
 def test_a_call_of_sealos_counts_only_where_the_commands_lead(command, expected):
-    assert sealos_call([command], FILES) == expected
+    assert find_sealos_call([command], FILES) == expected
