@@ -1,4 +1,6 @@
-"""The pipeline. To add a phase, write its file and add it to PHASES. When an action runs follows from what it waits for.
+"""The phases of the pipeline, each of which plans and applies one concern of a cluster.
+
+To add a phase, write its file and add it to PHASES. When an action runs follows from what it waits for.
 
 No phase imports another. Questions that they share are in `sealcluster.rules`, shared effects in `steps`.
 """
@@ -39,7 +41,6 @@ from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 from sealcluster.phases.rollout import Rollout
 from sealcluster.phases.spread_dns import SpreadDns
 from sealcluster.phases.teardown import Teardown
-from sealcluster.rules import rootfs_files
 
 PHASES: tuple[Phase, ...] = (
     Preflight(),
@@ -77,9 +78,9 @@ PHASES: tuple[Phase, ...] = (
     EtcdRestore(),
     Adopt(),
 )
-"""In the order in which people expect them."""
+"""All phases of a cluster, in the order in which people expect to read them."""
 
 TEARDOWN: tuple[Phase, ...] = (Teardown(),)
 """The only phases of a cluster that is being deleted with `deletionPolicy: Reset`."""
 
-__all__ = ["PHASES", "TEARDOWN", "Context", "Executor", "Phase", "rootfs_files"]
+__all__ = ["PHASES", "TEARDOWN", "Context", "Executor", "Phase"]

@@ -1,4 +1,7 @@
-"""What a phase is. Everything that the engine, status, events and metrics must know of a phase, the phase declares here."""
+"""Defines what a phase is, and what it may use to change things.
+
+A phase declares everything that the engine, status, events and metrics must know of it.
+"""
 
 from __future__ import annotations
 
@@ -21,18 +24,24 @@ from sealcluster.core.view import ClusterView
 
 
 class Executor(Protocol):
-    """The only way to change anything. It keeps the journal and the fence, and stops when the action is cancelled."""
+    """The only way for a phase to change anything.
+
+    It keeps the journal, checks the fencing number, and stops when the action is cancelled.
+    """
 
     async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
         """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines."""
         ...
 
     async def install(self, host: str, installation: Installation) -> None:
-        """Install packages on a host that is not claimed yet. A failure raises a SealError with the package manager's last lines."""
+        """Install packages on a host that is not claimed yet.
+
+        A failure raises a SealError with the package manager's last lines.
+        """
         ...
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
-        """Send parts and blobs to a host's store, several at a time. Returns the number of bytes sent."""
+        """Send parts and blobs to a host's store, several at a time, and return the number of bytes sent."""
         ...
 
     async def missing(self, host: str, digests: Sequence[str], tree: str = "") -> frozenset[str]:
@@ -68,7 +77,7 @@ class Executor(Protocol):
         ...
 
     async def forget_host(self, host: str) -> None:
-        """Remove a released host from the state record."""
+        """Delete a removed host from the state record."""
         ...
 
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
@@ -84,7 +93,7 @@ class Executor(Protocol):
         ...
 
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
-        """Read small files from a host of ours. They may be secret."""
+        """Read small files from a claimed host. They may be secret."""
         ...
 
     async def refresh(self, host: str) -> None:
@@ -97,13 +106,13 @@ class Executor(Protocol):
 
     @property
     def workload(self) -> Workload:
-        """The API of the new cluster. Its changes are fenced too."""
+        """The API of the managed cluster. Changes through it are fenced too."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """What `Phase.apply` may use."""
+    """Everything that `Phase.apply` may use."""
 
     executor: Executor
     certs: Certs
@@ -136,31 +145,34 @@ class Phase(ABC):
     stall_reason: ClassVar[Reason] = Reason.WAIT_TIMED_OUT
     """Reason that is reported when something that it waits for on a host does not happen."""
     changes_nodes: ClassVar[bool] = False
-    """True if its actions may change what the new cluster's API reports."""
+    """True if its actions may change what the managed cluster's API reports."""
     cancel_on_deletion: ClassVar[bool] = True
     """False if a running action must end by itself even though its host is about to be cleaned."""
     during_restore: ClassVar[bool] = False
     """True if it plans while etcd is being restored. All others wait for the end."""
     needs_referenced_configs: ClassVar[bool] = True
-    """False if it acts while a Secret or ConfigMap with a text of the spec is missing."""
+    """False if it acts while a referenced Secret or ConfigMap is missing."""
     needs_records: ClassVar[bool] = True
     """False if it acts while the cluster's keys are missing, or its records do not match the hosts."""
     acts_in_maintenance: ClassVar[bool] = False
-    """True if its actions also run on hosts that are set aside for maintenance."""
+    """True if its actions also run on hosts in maintenance."""
     acts_on_leaving_hosts: ClassVar[bool] = False
     """True if its actions go on while their host leaves the cluster."""
     installs: ClassVar[bool] = True
-    """False if it imposes nothing of ours on a host. Only such phases take part in an adopted cluster."""
+    """False if it installs nothing of SealCluster's on a host. Only such phases take part in an adopted cluster."""
     exclusive_jobs: ClassVar[frozenset[str]] = frozenset()
     """Journal steps of its jobs beside which nothing else may run on the host."""
     parallel_jobs: ClassVar[frozenset[str]] = frozenset()
     """Journal steps of its jobs that may run beside others on the host."""
     background_jobs: ClassVar[frozenset[str]] = frozenset()
-    """Journal steps of its jobs that only add to the host's store. Nothing waits for them, not even an exclusive job."""
+    """Journal steps of its jobs that only add to the host's store.
+
+    Nothing waits for them, not even an exclusive job.
+    """
 
     @abstractmethod
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Return what is still missing, from observation alone."""
+        """Plan the actions that are still missing, from observation alone."""
 
     @abstractmethod
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -171,21 +183,27 @@ class Phase(ABC):
         return ()
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Hosts to observe again after this action. `view` gathers the current view: thousands of actions must not do that each."""
+        """Return the names of the hosts to observe again after this action.
+
+        `view` is a function, because gathering the current view is too slow to do for each of thousands of actions.
+        """
         return (action.host,) if action.host else ()
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """Conditions of status that this phase alone can tell."""
+        """Return the status conditions that only this phase can determine."""
         return {}
 
     @classmethod
     def key(cls, host: str, kind: ActionType, subject: str = "") -> str:
-        """Key of one of its actions, as in `ClusterView.running` and `ClusterView.failures`."""
+        """Return the key of one of this phase's actions, as in `ClusterView.running` and `ClusterView.failures`."""
         return action_key(cls.name, host, kind, subject)
 
 
 def provisioning(plan: PhasePlan, otherwise: str) -> ConditionValue:
-    """True once a phase has finished everywhere, else False with its progress."""
+    """Return a condition that is True once the phase has finished on all hosts.
+
+    Until then it is False, and its message is `otherwise` with the progress.
+    """
     if not plan.actions and plan.done >= plan.total:
         return ConditionValue.true()
     return ConditionValue.false(Reason.PROVISIONING, f"{otherwise} ({plan.done}/{plan.total})")

@@ -1,4 +1,7 @@
-"""Create the cluster's certificate authorities: once, and stored before anything uses them. An existing cluster never gets new ones."""
+"""Create the cluster's certificate authorities (CAs) once, and store them before anything uses them.
+
+A cluster that has lost them never gets new ones here.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from collections.abc import Callable, Iterable
 from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.encryption import missing_keys, restore_keys
@@ -17,28 +21,39 @@ CREATE = ActionType("create", "create the certificate authorities", Stops.NOTHIN
 
 
 class CertificateAuthorities(Phase):
-    """CAs, service-account keys, the registry's password and the keys that encrypt Secrets."""
+    """The phase that creates the CAs, the service-account keys, the registry's password and the encryption keys."""
 
     name = "certificate-authorities"
     title = "creating certificate authorities"
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """One action before `kubeadm init`; a problem if they are missing later."""
+        """Plan their creation before `kubeadm init`. If they are missing later, report a problem."""
         if view.pki is not None:
-            lost = view.state.hardened and not view.pki.encryption
-            problem = Problem(Reason.PKI_MISSING, missing_keys(view), phase=self.name, remedy=restore_keys(view), cluster=True)
-            return PhasePlan(problems=(problem,) if lost else (), done=1, total=1)
+            lost_encryption_keys = view.state.hardened and not view.pki.encryption
+            problems = (self._missing_encryption_keys(view),) if lost_encryption_keys else ()
+            return PhasePlan(problems=problems, done=1, total=1)
         if self.key("", CREATE) in view.running_keys:
             return PhasePlan(total=1)
         if view.initialized or view.state.pki_created:
-            return PhasePlan(problems=(self._missing(view),), total=1)
-        checks = preflight(view)
-        fit = any(h.facts is not None and not blockers(checks, h.name) for h in view.control_plane)
-        needed = waits.for_step("a control-plane host that passes preflight, and the cluster images", "pull-images")
-        waiting_for = "" if fit and view.rootfs is not None else needed
-        return PhasePlan((Action(self.name, CREATE, why="the cluster has none", waiting_for=waiting_for),), total=1)
+            return PhasePlan(problems=(self._missing_authorities(view),), total=1)
+        action = Action(self.name, CREATE, why="the cluster has none", waiting_for=self._waiting_for(view))
+        return PhasePlan((action,), total=1)
 
-    def _missing(self, view: ClusterView) -> Problem:
+    @staticmethod
+    def _waiting_for(view: ClusterView) -> Wait | None:
+        """Return what the creation waits for, or None if it can start."""
+        checks = preflight(view)
+        passed = any(host.facts is not None and not blockers(checks, host.name) for host in view.control_plane)
+        if passed and view.rootfs is not None:
+            return None
+        return waits.for_step("a control-plane host that passes preflight, and the cluster images", "pull-images")
+
+    def _missing_encryption_keys(self, view: ClusterView) -> Problem:
+        """Return the problem of a hardened cluster that has lost the keys which encrypt its Secrets."""
+        return Problem(Reason.PKI_MISSING, missing_keys(view), phase=self.name, remedy=restore_keys(view), cluster=True)
+
+    def _missing_authorities(self, view: ClusterView) -> Problem:
+        """Return the problem of a cluster that has lost its CAs."""
         return Problem(
             Reason.PKI_MISSING,
             "the Secrets with the cluster's certificate authorities are missing, and a running cluster must never get new ones",
@@ -49,10 +64,10 @@ class CertificateAuthorities(Phase):
         )
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Create and store them, and record that they exist."""
+        """Create and store the CAs and keys, and record that they exist."""
         pki = await context.certs.create(certificate_policy(view))
         await context.executor.create_pki(pki)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Which certificates a control-plane host lacks can be told only now."""
+        """Return all control-plane hosts, because it takes the CAs to tell which certificates they lack."""
         return [h.name for h in view().control_plane]

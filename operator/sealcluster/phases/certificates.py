@@ -1,4 +1,7 @@
-"""Issue the leaf certificates of control-plane hosts. Keys are created on the host and never leave it; only signing requests do."""
+"""Issue and renew the leaf certificates of control-plane hosts.
+
+Private keys are created on the host and never leave it. Only signing requests do.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
 from sealcluster.core.authorities import in_use, rotating
 from sealcluster.core.conditions import ConditionValue
-from sealcluster.core.digest import digest
+from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import JournalEntry
 from sealcluster.core.host_view import HostView
@@ -31,8 +34,8 @@ from sealcluster.rules.certificates import (
     hosts_with_old_authorities,
     kubelet_expired,
     parse_requests,
+    pending_restart_digest,
     request_config,
-    restart_digest,
 )
 from sealcluster.rules.disruption import backing_off, is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
@@ -42,8 +45,10 @@ ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
 RENEW = ActionType("renew", "renew certificates", Stops.NOTHING)
 RESTART = ActionType("restart", "restart the controller manager and the scheduler", Stops.CONTROLLERS)
 RESTART_ALL = ActionType("restart", "restart the controller manager, the scheduler and the API server", Stops.API_SERVER)
-"""While the certificate authorities are replaced. An API server looks for a new client certificate every few minutes
-only, but kubelets soon accept no other."""
+"""The restart while the certificate authorities are replaced, and in an adopted cluster.
+
+An API server looks for a new client certificate only every few minutes, but kubelets soon accept no other.
+"""
 RESTART_API = ActionType("restart-api-server", "restart the API server", Stops.API_SERVER)
 REQUESTS_JOB = "certificate-requests"
 INSTALL_JOB = "certificates"
@@ -51,27 +56,37 @@ API_SERVER_CONTAINER = "kube-apiserver"
 CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
 CONTROLLER_CERTIFICATES = frozenset({"controller-manager.conf", "scheduler.conf"})
 API_SERVER_LIFE = 365 * 86400.0
-"""Seconds for which an API server can work. At its start it makes a certificate for its connections to itself, in memory, and never renews it."""
+"""Seconds for which an API server can work.
+
+At its start it makes a certificate for its connections to itself, in memory, and never renews it.
+"""
 RESTART_PATIENCE = 300.0
 """Seconds after a renewal for which the restart waits for other hosts. The old certificates may be about to expire."""
 MONTH = 30 * 86400.0
 
 
-def _missing(names: tuple[str, ...]) -> str:
-    return f"missing: {_some(names)}" if names else "the certificate authorities are missing, or were replaced"
+def _describe_missing(names: tuple[str, ...]) -> str:
+    """Return why a host that lacks these certificates needs new ones. Without names, the CAs are the reason."""
+    if not names:
+        return "the certificate authorities are missing, or were replaced"
+    return f"missing: {_abbreviate(names)}"
 
 
-def _some(names: tuple[str, ...]) -> str:
-    """Names two of them: a dozen would hide the rest of the line in status, plan and log."""
-    return f"{', '.join(names[:2])}{f' and {len(names) - 2} more' if len(names) > 2 else ''}"
+def _abbreviate(names: tuple[str, ...]) -> str:
+    """Return two of the names and the number of the others. A dozen would fill the line in status, plan and log."""
+    text = ", ".join(names[:2])
+    if len(names) > 2:
+        text += f" and {len(names) - 2} more"
+    return text
 
 
 class Certificates(Phase):
-    """Every control-plane host has the certificates that its Kubernetes version needs, before kubeadm runs on it and ever after.
+    """The phase that gives each control-plane host the certificates that its Kubernetes version needs.
 
-    In a running cluster they are issued again on one host at a time: after two thirds of their life, and when a name is missing. API servers and
-    etcd load new certificates by themselves. The controller manager and the scheduler read their kubeconfigs only at their start. API servers are
-    restarted before the certificate expires that they have made for themselves.
+    A host gets them before kubeadm runs on it. In a running cluster they are issued again on one host at a time: after
+    two thirds of their lifetime, and when a name is missing. API servers and etcd load new certificates by themselves.
+    The controller manager and the scheduler read their kubeconfigs only at their start. API servers are restarted
+    before the certificate expires that they have made for themselves.
     """
 
     name = "certificates"
@@ -84,141 +99,199 @@ class Certificates(Phase):
     parallel_jobs = frozenset({REQUESTS_JOB, INSTALL_JOB, CONTROLLERS_JOB, RESTART_CONTROLLERS_JOB, API_SERVER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Control-plane hosts that lack a certificate or need new ones."""
-        actions: list[Action] = []
+        """Plan the next action of each control-plane host that lacks a certificate or needs new ones."""
+        actions = []
         done = 0
-        changing = {h.name for h in hosts_with_old_authorities(view)}
+        with_old_authorities = {host.name for host in hosts_with_old_authorities(view)}
         for host in view.control_plane:
-            if host.entry is None or not host.done(CLAIM_JOB):
-                done += host.entry is not None and host.facts is None and view.joined(host)
+            if host.entry is None:
                 continue
-            if view.pki is not None and view.initialized and view.joined(host):
-                # The change of authorities needs a host that works, so what it lacks for that comes first.
-                postponed = host.name in changing and not host.missing_certificates
-                found = () if postponed else self._renewal(view, host)
+            if not host.done(CLAIM_JOB):
+                # An unreachable host counts as done if it has joined, which it could not do without certificates.
+                if host.facts is None and view.joined(host):
+                    done += 1
+                continue
+            action = self._next_action(view, host, has_old_authorities=host.name in with_old_authorities)
+            if action is None:
+                done += 1
             else:
-                ready = view.state.restore.running or certificates_ready(view, host)
-                found = () if ready else self._issue(view, host)
-            actions += found
-            done += not found
-        return PhasePlan(self._in_turn(view, actions), done=done, total=len(view.control_plane))
+                actions.append(action)
+        return PhasePlan(self._one_host_at_a_time(view, actions), done=done, total=len(view.control_plane))
 
-    def _issue(self, view: ClusterView, host: HostView) -> tuple[Action, ...]:
-        waiting_for = ""
+    def _next_action(self, view: ClusterView, host: HostView, *, has_old_authorities: bool) -> Action | None:
+        """Plan the first certificates of a new host, or the renewal on a joined one. Return None if nothing is due."""
+        in_running_cluster = view.pki is not None and view.initialized and view.joined(host)
+        if in_running_cluster:
+            # The change to the new CAs goes first. But it needs a host that works, so missing certificates do not wait.
+            if has_old_authorities and not host.missing_certificates:
+                return None
+            return self._next_renewal_step(view, host)
+        if view.state.restore.running or certificates_ready(view, host):
+            return None
+        return self._issue(view, host)
+
+    def _issue(self, view: ClusterView, host: HostView) -> Action:
+        """Plan the certificates of a host that has not joined yet."""
+        waiting_for = None
         if view.pki is None:
             waiting_for = waits.AUTHORITIES
         elif not _has_rootfs(view, host):
             waiting_for = waits.ITS_ROOTFS
-        return (Action(self.name, ISSUE, host.name, why=_missing(host.missing_certificates), waiting_for=waiting_for, parallel=self.name),)
+        why = _describe_missing(host.missing_certificates)
+        return Action(self.name, ISSUE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
 
-    def _renewal(self, view: ClusterView, host: HostView) -> tuple[Action, ...]:
-        """What is left to do on a host of the running cluster: new certificates, then the restart of what does not
-        load them by itself. A restore of etcd starts the control plane anyway."""
-        if outdated(view, host):
+    def _next_renewal_step(self, view: ClusterView, host: HostView) -> Action | None:
+        """Plan new certificates for a joined host, then the restart of what does not load them by itself."""
+        if certificates_to_renew(view, host):
             action = self._renew(view, host)
-        elif view.state.restore.running:
-            return ()
-        elif restart_digest(host):
+        elif view.state.restore.running:  # a restore of etcd restarts the control plane anyway
+            return None
+        elif pending_restart_digest(host):
             action = self._restart_controllers(view, host)
-        elif api_server_due(view, host):
+        elif api_server_restart_due(view, host):
             action = self._restart_api_server(view, host)
         else:
-            return ()
-        return (replace(action, watch=tuple(h.name for h in view.joined_control_plane), parallel=self.name),)
+            return None
+        return replace(action, watch=tuple(other.name for other in view.joined_control_plane), parallel=self.name)
 
     def _renew(self, view: ClusterView, host: HostView) -> Action:
-        """It stops nothing, but waits like the restart that follows it, until the certificates are about to expire."""
-        missing = host.missing_certificates
-        why = _missing(missing) if missing else f"two thirds of their life have passed: {_some(outdated(view, host))}"
-        waiting_for = wrong_clock(view)
+        """Plan the renewal of a joined host's certificates.
+
+        It stops nothing, but waits like the restart that follows it, until the certificates are about to expire.
+        """
+        if host.missing_certificates:
+            why = _describe_missing(host.missing_certificates)
+        else:
+            why = f"two thirds of their life have passed: {_abbreviate(certificates_to_renew(view, host))}"
+        waiting_for: str | None = wrong_clock(view)
         if not waiting_for and not expires_soon(view, host):
-            waiting_for = _reason_not_to_renew(view, host)
+            waiting_for = _renewal_waits_for(view, host)
         return Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for)
 
     def _restart_controllers(self, view: ClusterView, host: HostView) -> Action:
+        """Plan the restart that makes the controller manager and the scheduler load their new certificates."""
         assert view.pki is not None and host.facts is not None
         # Nobody knows when an adopted API server started, but it was not before its former certificates were issued.
-        kind = RESTART_ALL if rotating(view.pki) or view.adopted else RESTART
+        includes_api_server = rotating(view.pki) or view.adopted
+        kind = RESTART_ALL if includes_api_server else RESTART
         why = "they still use their old certificates"
         if len(view.joined_control_plane) == 1:
             why += "; there is no other control-plane host, so nothing is scheduled for some seconds"
-        urgent = abs(view.clock_of(host) - host.facts.journal[CONTROLLERS_JOB].time) >= RESTART_PATIENCE
+        since_renewal = abs(view.clock_of(host) - host.facts.journal[CONTROLLERS_JOB].time)
+        urgent = since_renewal >= RESTART_PATIENCE
         waiting_for = reason_not_to_disrupt(view, host, kind.stops, urgent=urgent)
         return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, urgent=urgent)
 
     def _restart_api_server(self, view: ClusterView, host: HostView) -> Action:
+        """Plan the restart of an API server, which makes it renew the certificate in its memory."""
         why = "the certificate in its memory expires after a year"
         if len(view.joined_control_plane) == 1:
             why += "; there is no other one, so the API does not answer for some seconds"
-        urgent = api_server_due(view, host, (1 + SHARE) / 2)
+        urgent = api_server_restart_due(view, host, share=(1 + SHARE) / 2)  # halfway from the due date to the expiry
         waiting_for = reason_not_to_disrupt(view, host, RESTART_API.stops, urgent=urgent)
         return Action(self.name, RESTART_API, host.name, why=why, waiting_for=waiting_for, urgent=urgent)
 
-    def _in_turn(self, view: ClusterView, actions: list[Action]) -> tuple[Action, ...]:
-        """Let only one host of the running cluster begin, and finish what was begun first."""
-        running = {a.host for a in view.running.values() if a.phase == self.name and a.type is not ISSUE}
-        ready = [a for a in actions if a.type is not ISSUE and not a.waiting_for and _can_take_a_turn(view, a)]
-        ready.sort(key=lambda a: (a.host not in running, is_stopping(view, view.hosts[a.host]), a.type is RENEW))
-        first = next(iter(running), ready[0].host if ready else "")
-        waiting = [a for a in ready if a.host != first]
-        return tuple(replace(a, waiting_for=waits.certificates(first)) if a in waiting else a for a in actions)
+    def _one_host_at_a_time(self, view: ClusterView, actions: list[Action]) -> tuple[Action, ...]:
+        """Return the actions, with the renewals and restarts of all hosts but one waiting for that one.
+
+        What has begun is finished first. The first certificates of new hosts do not take turns.
+        """
+        own_running = (action for action in view.running.values() if action.phase == self.name)
+        busy_hosts = {action.host for action in own_running if action.type is not ISSUE}
+        ready = [action for action in actions if _can_take_a_turn(view, action)]
+        if not ready:
+            return tuple(actions)
+
+        def order(action: Action) -> tuple[bool, bool, bool]:
+            """Sort busy hosts first, hosts that are being stopped last, and restarts before renewals."""
+            return action.host not in busy_hosts, is_stopping(view, view.hosts[action.host]), action.type is RENEW
+
+        ready.sort(key=order)
+        first = next(iter(busy_hosts), ready[0].host)
+        postponed = [action for action in ready if action.host != first]
+        wait = waits.certificates(first)
+        return tuple(replace(action, waiting_for=wait) if action in postponed else action for action in actions)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Request, sign and install, or restart."""
+        """Install new certificates on the host, or restart the pods that have to load them."""
         host = view.hosts[action.host]
-        pki = view.pki
-        assert pki is not None
         if action.type in (RESTART, RESTART_ALL, RESTART_API):
             await context.executor.run(host.name, _restart_job(host, action.type), reason=Reason.CERTIFICATE_FAILED)
-            return
+        else:
+            await self._install_certificates(context, view, host, renewal=action.type is RENEW)
+
+    @staticmethod
+    async def _install_certificates(context: Context, view: ClusterView, host: HostView, *, renewal: bool) -> None:
+        """Let the host create signing requests, sign them, and install the certificates there."""
+        pki = view.pki
+        assert pki is not None
         config = request_config(view, host)
-        # Other authorities come only with a restart of the control plane. Until then, the link makes new certificates valid.
-        authorities = () if host in hosts_with_old_authorities(view) and action.type is RENEW else authority_files(pki)
+        # Other CAs come only with a restart of the control plane. Until then, new certificates are valid through
+        # their link to the former CA (see `core.authorities`).
+        keeps_authorities = host in hosts_with_old_authorities(view) and renewal
+        authorities = () if keeps_authorities else authority_files(pki)
         job = Job(REQUESTS_JOB, digest(config), GenerateCSRs(paths.rootfs(view.name), config, authorities), timeout=120)
-        requests = parse_requests((await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)).output)
-        if action.type is RENEW:
-            names = outdated(view, host)
-            requests = {name: request for name, request in requests.items() if name in names or "all" in names}
+        result = await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
+        requests = parse_requests(result.output)
+        if renewal:
+            due = certificates_to_renew(view, host)
+            if "all" not in due:
+                requests = {name: request for name, request in requests.items() if name in due}
+
         node = with_present_names(view, host, context.certs.names)
         signed = await context.certs.sign(pki, node, certificate_policy(view), requests, context.clock.now())
-        identity = digest(*(part for item in sorted(signed.items()) for part in item))
-        step = CONTROLLERS_JOB if action.type is RENEW and CONTROLLER_CERTIFICATES & signed.keys() else INSTALL_JOB
-        await context.executor.run(
-            host.name, Job(step, identity, InstallCertificates(signed, in_use(pki.ca)[0]), timeout=60), reason=Reason.CERTIFICATE_FAILED
-        )
+
+        needs_restart = renewal and not CONTROLLER_CERTIFICATES.isdisjoint(signed)
+        step = CONTROLLERS_JOB if needs_restart else INSTALL_JOB
+        job = Job(step, digest_items(signed.items()), InstallCertificates(signed, in_use(pki.ca)[0]), timeout=60)
+        await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """Whether a certificate has expired, or soon will although it should have been renewed."""
-        known = [(h.soonest_expiry, h.name) for h in view.control_plane if h.soonest_expiry is not None]
-        if not known:
-            return {ConditionType.CERTIFICATES_VALID: ConditionValue.true() if view.initialized else ConditionValue.unknown()}
-        soonest, host = min(known)
-        now = view.now + clock_error(view)
-        late = not any(now < time < soonest for time in view.hosts[host].renewals.values())
-        waiting_for = wrong_clock(view) or next((a.waiting_for for a in plan.actions if a.host == host), "")
-        why = f"; its renewal waits for {waiting_for}" if waiting_for else ""
-        value = ConditionValue.true()
-        if soonest < now:
-            value = ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"a certificate on {host} has expired{why}")
-        elif kubelet := next((h.name for h in view.desired if kubelet_expired(view, h) and not h.maintenance), ""):
-            value = ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"the kubelet's certificate on {kubelet} has expired")
-        elif soonest < now + MONTH and late:
-            days = (soonest - now) / 86400
-            value = ConditionValue.true(Reason.CERTIFICATE_EXPIRING, f"a certificate on {host} expires in {days:.0f} days{why}")
-        return {ConditionType.CERTIFICATES_VALID: value}
+        """Return the condition `CertificatesValid`."""
+        return {ConditionType.CERTIFICATES_VALID: _validity(view, plan)}
 
 
-def outdated(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Certificates of a host of the running cluster that must be issued again. Those that are only due wait for a right clock without a word:
-    a third of their life is left."""
-    due = () if wrong_clock(view) else tuple(name for name, time in host.renewals.items() if is_due(view, time))
-    return tuple(dict.fromkeys((*host.missing_certificates, *due)))
+def _validity(view: ClusterView, plan: PhasePlan) -> ConditionValue:
+    """Return whether the certificates are valid, with a warning if one expires soon and its renewal is overdue."""
+    expiries = [(host.soonest_expiry, host.name) for host in view.control_plane if host.soonest_expiry is not None]
+    if not expiries:
+        return ConditionValue.true() if view.initialized else ConditionValue.unknown()
+    expiry, name = min(expiries)
+    now = view.now + clock_error(view)
+    waiting_for: str | None = wrong_clock(view)
+    if not waiting_for:
+        waiting_for = next((action.waiting_for for action in plan.actions if action.host == name), None)
+    why = f"; its renewal waits for {waiting_for}" if waiting_for else ""
+    if expiry < now:
+        return ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"a certificate on {name} has expired{why}")
+    for host in view.desired:
+        if kubelet_expired(view, host) and not host.maintenance:
+            message = f"the kubelet's certificate on {host.name} has expired"
+            return ConditionValue.false(Reason.CERTIFICATE_EXPIRING, message)
+    renewal_is_ahead = any(now < time < expiry for time in view.hosts[name].renewals.values())
+    if expiry < now + MONTH and not renewal_is_ahead:
+        days = (expiry - now) / 86400
+        message = f"a certificate on {name} expires in {days:.0f} days{why}"
+        return ConditionValue.true(Reason.CERTIFICATE_EXPIRING, message)
+    return ConditionValue.true()
 
 
-def _reason_not_to_renew(view: ClusterView, host: HostView) -> str:
-    """What a renewal waits for while there is time."""
+def certificates_to_renew(view: ClusterView, host: HostView) -> tuple[str, ...]:
+    """Return the names of a joined host's certificates that are missing or due for renewal.
+
+    While the operator's clock is wrong, those that are only due are left out: a third of their lifetime remains.
+    """
+    names = list(host.missing_certificates)
+    if not wrong_clock(view):
+        names += [name for name, time in host.renewals.items() if is_due(view, time)]
+    return tuple(dict.fromkeys(names))
+
+
+def _renewal_waits_for(view: ClusterView, host: HostView) -> str | None:
+    """Return what a renewal waits for while the certificates are not about to expire."""
     # The images may add names to the certificates, and an update replaces the kubeadm that makes the requests.
-    settled = bool(view.adopted or view.desired_images(host)) and host.name not in view.updates.updating
+    names_known = bool(view.adopted or view.desired_images(host))
+    settled = names_known and host.name not in view.updates.updating
     if not settled and not _has_rootfs(view, host):
         return waits.ITS_ROOTFS
     if not host.missing_certificates and host.name not in view.cluster.ready_control_plane:
@@ -227,39 +300,54 @@ def _reason_not_to_renew(view: ClusterView, host: HostView) -> str:
 
 
 def _has_rootfs(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has its root file system. It has not if one of the templates fails."""
     try:
         return rootfs_ready(view, host)
-    except TerminalError:  # Its own phase reports a template that fails. That must not end the renewals of other hosts.
+    except TerminalError:  # `distribute-rootfs` reports the template. It must not end the renewals of other hosts.
         return False
 
 
 def _can_take_a_turn(view: ClusterView, action: Action) -> bool:
-    """False if the action will not start: its host is set aside, or it waits for its retry."""
-    set_aside = view.hosts[action.host].maintenance and not view.state.restore.running
-    return not set_aside and not backing_off(view, action)
+    """Return whether this is a renewal or a restart that would start now if it were its host's turn."""
+    if action.type is ISSUE or action.waiting_for:
+        return False
+    if view.hosts[action.host].maintenance and not view.state.restore.running:
+        return False
+    return not backing_off(view, action)
 
 
 def _restart_job(host: HostView, kind: ActionType) -> Job:
-    if kind is not RESTART_API:
-        containers = (API_SERVER_CONTAINER, *CONTROLLERS) if kind is RESTART_ALL else CONTROLLERS
-        return Job(RESTART_CONTROLLERS_JOB, restart_digest(host), RestartPods(containers), timeout=RESTART_TIMEOUT)
-    last = api_server_start(host)
-    assert last is not None
-    return Job(API_SERVER_JOB, digest(last.step, last.digest, last.attempt), RestartPods((API_SERVER_CONTAINER,)), timeout=RESTART_TIMEOUT)
+    """Return the job that carries out this kind of restart."""
+    if kind is RESTART_API:
+        start = api_server_start(host)
+        assert start is not None
+        identity = digest(start.step, start.digest, start.attempt)
+        return Job(API_SERVER_JOB, identity, RestartPods((API_SERVER_CONTAINER,)), timeout=RESTART_TIMEOUT)
+    containers = (API_SERVER_CONTAINER, *CONTROLLERS) if kind is RESTART_ALL else CONTROLLERS
+    installed = pending_restart_digest(host)
+    assert installed is not None
+    return Job(RESTART_CONTROLLERS_JOB, installed, RestartPods(containers), timeout=RESTART_TIMEOUT)
 
 
 def api_server_start(host: HostView) -> JournalEntry | None:
-    """The last journal entry that started the host's API server. It may have started since then, for example after a reboot: then it is restarted
-    earlier than necessary."""
+    """Return the last journal entry that started the host's API server, or None if there is none.
+
+    The API server may have started since then, for example after a reboot. It is then restarted earlier than necessary.
+    """
+    if host.facts is None:
+        return None
     steps = (INIT_JOB, JOIN_JOB, API_SERVER_JOB)
-    found = [e for e in host.facts.journal.values() if e.step in steps and e.state == "done"] if host.facts is not None else []
-    return found[-1] if found else None
+    starts = [entry for entry in host.facts.journal.values() if entry.step in steps and entry.state == "done"]
+    return starts[-1] if starts else None
 
 
-def api_server_due(view: ClusterView, host: HostView, share: float = SHARE) -> bool:
-    """True if this share of a year have passed since the start of the host's API server, by the host's own clock, which the journal has its times
-    from. A time as far in the future was written by a wrong clock and tells nothing."""
-    last = api_server_start(host)
-    if last is None or host.facts is None:
+def api_server_restart_due(view: ClusterView, host: HostView, share: float = SHARE) -> bool:
+    """Return whether this share of a year has passed since the start of the host's API server.
+
+    The host's own clock decides, because the journal has its times from there. A start that lies as far in the future
+    was written by a wrong clock and tells nothing, so the restart is due then too.
+    """
+    start = api_server_start(host)
+    if start is None:
         return False
-    return abs(view.clock_of(host) - last.time) >= share * API_SERVER_LIFE
+    return abs(view.clock_of(host) - start.time) >= share * API_SERVER_LIFE

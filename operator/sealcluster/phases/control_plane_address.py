@@ -1,19 +1,21 @@
 """Give the control plane an address of its own (`spec.endpoint.address`). The host that leads etcd has it.
 
-A service on each control-plane host takes the address and gives it up by itself (`host/scripts/programs/hold_address.sh`), so it moves without SealCluster.
-This phase installs the service, and removes it when the spec has no address any more.
+A service on each control-plane host takes the address and gives it up by itself
+(`host/scripts/programs/hold_address.sh`), so it moves without SealCluster. This phase installs the service, and removes
+it when the spec has no address any more.
 """
 
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
 from sealcluster.core.paths import ADDRESS_FILES
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.certificates import certificates_ready
-from sealcluster.rules.control_plane_address import address_job, is_ours, service_runs
+from sealcluster.rules.control_plane_address import address_is_ours, address_job, service_runs
 
 INSTALL = ActionType("install", "install the service for the control plane's address", Stops.NOTHING)
 REMOVE = ActionType("remove", "remove the control plane's address", Stops.NOTHING)
@@ -21,37 +23,52 @@ WAIT = ActionType("wait", "take the control plane's address", Stops.NOTHING)
 
 
 class ControlPlaneAddress(Phase):
-    """Clients can keep this address for as long as the cluster exists: it outlives every control-plane host."""
+    """The phase that installs the service for the address. Clients can keep the address: it outlives every host."""
 
     name = "control-plane-address"
     title = "giving the control plane its address"
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Hosts that lack the service or must not have it any more. The first one finds out whether another machine uses the address."""
-        hosts = [h for h in view.joined_control_plane if h.facts is not None and not h.leaving and h.name not in view.updates.updating]
+        """Plan the service on the hosts that lack it, or its removal if the spec has no address any more."""
+        hosts = [host for host in view.joined_control_plane if _is_available(view, host)]
         if not view.spec.endpoint.address:
-            installed = [h for h in hosts if h.facts is not None and any(path in h.facts.files for path in ADDRESS_FILES)]
-            return PhasePlan(tuple(Action(self.name, REMOVE, h.name, why="spec.endpoint.address was removed") for h in installed))
-        missing = [h for h in hosts if not service_runs(view, h)]
-        first = min(missing, key=lambda h: (h.maintenance, self.key(h.name, INSTALL) in view.failures), default=None)
+            why = "spec.endpoint.address was removed"
+            installed = [host for host in hosts if _has_service_files(host)]
+            return PhasePlan(tuple(Action(self.name, REMOVE, host.name, why=why) for host in installed))
+        missing = [host for host in hosts if not service_runs(view, host)]
         actions = []
-        for host in missing:
-            waiting_for = "" if certificates_ready(view, host) else waits.ITS_CERTIFICATES
-            if first is not None and host is not first and not is_ours(view):
-                waiting_for = waits.for_step(f"{first.name} to find the address unused", self.name, first.name)
-            actions.append(
-                Action(self.name, INSTALL, host.name, why="the service does not run there", waiting_for=waiting_for, watch=(host.name,))
-            )
-        if hosts and not missing and not view.cluster.address_serves:
-            watch = tuple(h.name for h in hosts)
-            actions.append(
-                Action(
-                    self.name, WAIT, why="no API server answers there", waiting_for=waits.for_health("the address to answer"), watch=watch
-                )
-            )
+        if missing:
+            actions = self._installations(view, missing)
+        elif hosts and not view.cluster.address_serves:
+            wait = waits.for_health("the address to answer")
+            watch = tuple(host.name for host in hosts)
+            actions = [Action(self.name, WAIT, why="no API server answers there", waiting_for=wait, watch=watch)]
         return PhasePlan(tuple(actions), done=len(hosts) - len(missing), total=len(view.control_plane))
+
+    def _installations(self, view: ClusterView, hosts: list[HostView]) -> list[Action]:
+        """Plan the installation on these hosts. The first one finds out whether another machine uses the address."""
+        # A host in maintenance, or one whose installation has failed, must not hold up the others.
+        first = min(hosts, key=lambda host: (host.maintenance, self.key(host.name, INSTALL) in view.failures))
+        why = "the service does not run there"
+        actions = []
+        for host in hosts:
+            waiting_for = None if certificates_ready(view, host) else waits.ITS_CERTIFICATES
+            if host is not first and not address_is_ours(view):
+                waiting_for = waits.for_step(f"{first.name} to find the address unused", self.name, first.name)
+            actions.append(Action(self.name, INSTALL, host.name, why=why, waiting_for=waiting_for, watch=(host.name,)))
+        return actions
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Install or remove the service."""
         await context.executor.run(action.host, address_job(view), reason=Reason.ENDPOINT_UNREACHABLE)
+
+
+def _is_available(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host is reachable, stays in the cluster and is not being updated."""
+    return host.facts is not None and not host.leaving and host.name not in view.updates.updating
+
+
+def _has_service_files(host: HostView) -> bool:
+    """Return whether any file of the service is on the host."""
+    return host.facts is not None and any(path in host.facts.files for path in ADDRESS_FILES)

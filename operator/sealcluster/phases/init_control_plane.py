@@ -1,7 +1,7 @@
 """Run `kubeadm init`. It succeeds exactly once per cluster, ever.
 
-The state record gets {attempt, host} before anything starts on the host, and {etcd cluster id} after success, both by compare-and-swap. A failed
-or interrupted attempt is reset on the same host before the next one is counted.
+The state record gets the attempt and its host before anything starts there, and etcd's cluster ID after the success,
+both by compare-and-swap. A failed or interrupted attempt is reset on the same host before the next one is counted.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules import waits
@@ -35,10 +36,11 @@ from sealcluster.rules.pull_container_images import pulled_or_failed
 KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
 RESET = ActionType("reset", "clean up after the failed attempt", Stops.NOTHING)
+WHY = "the cluster does not exist"
 
 
 class InitControlPlane(Phase):
-    """The first control-plane host."""
+    """The phase that creates the cluster on its first control-plane host."""
 
     name = "init-control-plane"
     title = "initialising the control plane"
@@ -50,109 +52,83 @@ class InitControlPlane(Phase):
     exclusive_jobs = frozenset({INIT_JOB, RESET_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Initialise, record or reset, as the host's journal and the state record together require."""
+        """Plan the next step towards an initialised cluster, unless a host shows that the cluster exists already."""
         if view.initialized:
             return PhasePlan(done=1, total=1)
-        outlived = next((h for h in view.hosts.values() if view.belongs_to_lost_control_plane(h)), None)
-        if outlived is not None:
-            return PhasePlan(problems=(_not_lost(outlived),), total=1)
-        existing = next((h for h in view.hosts.values() if ours(view, h) and _created_here(view, h)), None)
-        if existing is not None and not view.state.rebuild:  # workers outlive a control plane
-            return PhasePlan(problems=(_record_too_old(view, existing),), total=1)
+        problem = _existing_cluster(view)
+        if problem is not None:
+            return PhasePlan(problems=(problem,), total=1)
+        action = self._next_action(view)
+        if action is None:
+            return PhasePlan(total=1)
+        return PhasePlan((action,), total=1)
+
+    def _next_action(self, view: ClusterView) -> Action | None:
+        """Plan an attempt, the record of its success or its reset, by the host's journal and the state record."""
         host = view.init_host
         if host is None or host.facts is None:
             any_host = waits.for_connection("a reachable control-plane host")
-            return self._one(Action(self.name, KUBEADM_INIT, why="the cluster does not exist", waiting_for=any_host))
-        record = view.state.init
-        tried = host.facts.journal.get(INIT_JOB)
-        this = init_digest(view.state.cluster_id, record.attempt)
-        if record.attempt and host.done(INIT_JOB, this):
-            return self._one(
-                Action(self.name, RECORD, host.name, why="kubeadm init succeeded", waiting_for=_answers(host), watch=(host.name,))
-            )
-        if host.leaving:
-            return PhasePlan(total=1)  # an attempt that runs may end and be recorded, but no new one begins there
-        started = tried is not None and tried.digest == this and tried.state != "done"
-        running = bool(running_job(host, INIT_JOB))
-        if record.attempt and started and not running and not host.done(RESET_JOB, this):
-            return self._one(
-                Action(
-                    self.name,
-                    RESET,
-                    host.name,
-                    why="kubeadm init failed or was interrupted",
-                    job=RESET_JOB,
-                    undoes=self.key(host.name, KUBEADM_INIT),
-                )
-            )
-        waiting_for = "" if running else self._waiting_for(view, host)
-        return self._one(
-            Action(self.name, KUBEADM_INIT, host.name, why="the cluster does not exist", waiting_for=waiting_for, job=INIT_JOB)
-        )
+            return Action(self.name, KUBEADM_INIT, why=WHY, waiting_for=any_host)
+        if view.state.init.attempt and host.done(INIT_JOB, _attempt_digest(view)):
+            waiting_for = None if _etcd_cluster_id(host) else waits.ETCD
+            why = "kubeadm init succeeded"
+            return Action(self.name, RECORD, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
+        if host.leaving:  # an attempt that runs may end and be recorded, but no new one begins there
+            return None
+        if running_job(host, INIT_JOB):
+            return Action(self.name, KUBEADM_INIT, host.name, why=WHY, job=INIT_JOB)
+        if _must_reset(view, host):
+            why = "kubeadm init failed or was interrupted"
+            return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, KUBEADM_INIT))
+        waiting_for = self._waiting_for(view, host)
+        return Action(self.name, KUBEADM_INIT, host.name, why=WHY, waiting_for=waiting_for, job=INIT_JOB)
 
     @staticmethod
-    def _one(action: Action) -> PhasePlan:
-        return PhasePlan((action,), total=1)
-
-    @staticmethod
-    def _waiting_for(view: ClusterView, host: HostView) -> str:
+    def _waiting_for(view: ClusterView, host: HostView) -> Wait | None:
+        """Return what the host still needs before `kubeadm init`, or None if it has everything."""
         if not certificates_ready(view, host):
             return waits.ITS_CERTIFICATES
         if not bootstrapped(view, host):
             return waits.ITS_BOOTSTRAP
         if not hosts_file_written(view, host):
             return waits.ITS_HOSTS_FILE
-        return "" if pulled_or_failed(view, host) else waits.ITS_CONTAINER_IMAGES
+        if not pulled_or_failed(view, host):
+            return waits.ITS_CONTAINER_IMAGES
+        return None
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Each of the three is safe to repeat after a crash at any point."""
+        """Run an attempt, record its success or reset it. Each is safe to repeat after a crash at any point."""
         host = view.hosts[action.host]
         if action.type is RECORD:
-            await self._state_store(context, view, host)
+            await self._record_success(context, view, host)
         elif action.type is RESET:
-            this = init_digest(view.state.cluster_id, view.state.init.attempt)
-            await context.executor.run(host.name, Job(RESET_JOB, this, KubeadmReset(), timeout=300), reason=Reason.KUBEADM_INIT_FAILED)
+            job = Job(RESET_JOB, _attempt_digest(view), KubeadmReset(), timeout=300)
+            await context.executor.run(host.name, job, reason=Reason.KUBEADM_INIT_FAILED)
         else:
             await self._init(context, view, host)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Once the first API server and etcd member serve, the next control-plane hosts can probe whether they reach them."""
-        return {action.host, *(h.name for h in view().control_plane)} if action.type is RECORD else super().stale_hosts(view, action)
+        """Return the action's host, and all control-plane hosts once the cluster is recorded.
+
+        The first API server and etcd member serve then, so the other hosts can probe whether they reach them.
+        """
+        if action.type is RECORD:
+            return {action.host, *(host.name for host in view().control_plane)}
+        return super().stale_hosts(view, action)
 
     async def _init(self, context: Context, view: ClusterView, host: HostView) -> None:
+        """Run `kubeadm init`, as a new attempt or as the one that is on record."""
         assert host.facts is not None
-        record = view.state.init
-        this = init_digest(view.state.cluster_id, record.attempt)
-        fresh = not record.host or host.done(RESET_JOB, this)
-        made, accepted = made_from(view.spec), view.spec.dump()
-        if fresh:
-            attempt = record.attempt + 1
-
-            def count(state: StateRecord) -> StateRecord:
-                if state.init.initialized or state.init.attempt != attempt - 1:
-                    raise TransientError(
-                        "initialising the control plane: another attempt was recorded meanwhile", reason=Reason.STATE_CONFLICT
-                    )
-                return replace(
-                    state,
-                    init=InitRecord(attempt, host.name),
-                    rootfs=rootfs_digests(view),
-                    version=view.version,
-                    made_from=made,
-                    accepted=accepted,
-                    hardened=bool(view.pki and view.pki.encryption),  # the authorities of an earlier release came without
-                    balanced=True,
-                    redundant=view.redundant,
-                    safeguards=True,
-                    guards_volumes=state.guards_volumes or not state.rebuild,
-                )
-
-            view = replace(view, state=await context.executor.update_state(count))
-            this = init_digest(view.state.cluster_id, attempt)
-        elif not running_job(host, INIT_JOB) and view.state.made_from != made:  # counted but never started; the spec has changed since
-            await context.executor.update_state(lambda state: replace(state, made_from=made, accepted=accepted))
+        attempt = view.state.init.attempt
+        is_running = bool(running_job(host, INIT_JOB))
+        needs_new_attempt = not view.state.init.host or host.done(RESET_JOB, _attempt_digest(view))
+        if needs_new_attempt:
+            attempt += 1
+            view = replace(view, state=await self._record_attempt(context, view, host, attempt))
+        elif not is_running:
+            await self._record_changed_spec(context, view)
         snapshot = view.state.rebuild
-        if snapshot and not running_job(host, INIT_JOB):
+        if snapshot and not is_running:
             await context.executor.send(host.name, [snapshot], context.progress)
         config = render_init(cluster_inputs(view), node_inputs(view, host)).encode()
         op = KubeadmInit(
@@ -164,32 +140,107 @@ class InitControlPlane(Phase):
             member=(host.name, f"https://{host.node_ip}:2380"),
             version=view.version,
         )
-        await context.executor.run(host.name, Job(INIT_JOB, this, op, timeout=900), reason=Reason.KUBEADM_INIT_FAILED)
+        job = Job(INIT_JOB, init_digest(view.state.cluster_id, attempt), op, timeout=900)
+        await context.executor.run(host.name, job, reason=Reason.KUBEADM_INIT_FAILED)
 
-    async def _state_store(self, context: Context, view: ClusterView, host: HostView) -> None:
-        etcd = host.facts.etcd if host.facts else None
-        if etcd is None or not etcd.cluster_id:
-            raise TransientError(
-                "reading the new cluster's etcd id: etcd does not answer yet", host=host.name, step=INIT_JOB, reason=Reason.ETCD_UNHEALTHY
-            )
+    @staticmethod
+    async def _record_attempt(context: Context, view: ClusterView, host: HostView, attempt: int) -> StateRecord:
+        """Record a new attempt and what the cluster is made from, and return the new state record."""
+        made = made_from(view.spec)
+        accepted = view.spec.dump()
 
-        def done(state: StateRecord) -> StateRecord:
-            made = state.made_from or made_from(view.spec)  # a release that did not record it began the attempt
+        def with_attempt(state: StateRecord) -> StateRecord:
+            if state.init.initialized or state.init.attempt != attempt - 1:
+                raise TransientError(
+                    "initialising the control plane: another attempt was recorded meanwhile",
+                    reason=Reason.STATE_CONFLICT,
+                )
             return replace(
-                state, init=replace(state.init, etcd_cluster_id=etcd.cluster_id, ca_hash=view.ca_hash), made_from=made, rebuild=""
+                state,
+                init=InitRecord(attempt, host.name),
+                rootfs=rootfs_digests(view),
+                version=view.version,
+                made_from=made,
+                accepted=accepted,
+                hardened=bool(view.pki and view.pki.encryption),  # an earlier release created no encryption keys
+                balanced=True,
+                redundant=view.redundant,
+                safeguards=True,
+                guards_volumes=state.guards_volumes or not state.rebuild,
             )
 
-        await context.executor.update_state(done)
+        return await context.executor.update_state(with_attempt)
+
+    @staticmethod
+    async def _record_changed_spec(context: Context, view: ClusterView) -> None:
+        """Record the spec again if it has changed since an attempt was recorded that never started."""
+        made = made_from(view.spec)
+        if view.state.made_from != made:
+            accepted = view.spec.dump()
+            await context.executor.update_state(lambda state: replace(state, made_from=made, accepted=accepted))
+
+    @staticmethod
+    async def _record_success(context: Context, view: ClusterView, host: HostView) -> None:
+        """Record etcd's cluster ID, which marks the cluster as initialised."""
+        etcd_cluster_id = _etcd_cluster_id(host)
+        if not etcd_cluster_id:
+            raise TransientError(
+                "reading the new cluster's etcd id: etcd does not answer yet",
+                host=host.name,
+                step=INIT_JOB,
+                reason=Reason.ETCD_UNHEALTHY,
+            )
+
+        def initialized(state: StateRecord) -> StateRecord:
+            made = state.made_from or made_from(view.spec)  # a release that did not record it began the attempt
+            init = replace(state.init, etcd_cluster_id=etcd_cluster_id, ca_hash=view.ca_hash)
+            return replace(state, init=init, made_from=made, rebuild="")
+
+        await context.executor.update_state(initialized)
 
 
-def _created_here(view: ClusterView, host: HostView) -> bool:
-    """True if this cluster was created on a host of ours although the state record knows of no such init."""
+def _attempt_digest(view: ClusterView) -> str:
+    """Return the digest of the attempt that is on record."""
+    return init_digest(view.state.cluster_id, view.state.init.attempt)
+
+
+def _must_reset(view: ClusterView, host: HostView) -> bool:
+    """Return whether the attempt on record has begun on the host, but has neither succeeded nor been reset."""
+    assert host.facts is not None
+    entry = host.facts.journal.get(INIT_JOB)
+    if not view.state.init.attempt or entry is None:
+        return False
+    identity = _attempt_digest(view)
+    unfinished = entry.digest == identity and entry.state != "done"
+    return unfinished and not host.done(RESET_JOB, identity)
+
+
+def _existing_cluster(view: ClusterView) -> Problem | None:
+    """Return a problem if a host shows that the cluster exists, although the state record says that it does not."""
+    for host in view.hosts.values():
+        if view.belongs_to_lost_control_plane(host):
+            return _not_lost(host)
+    if view.state.rebuild:  # workers outlive a control plane
+        return None
+    for host in view.hosts.values():
+        if ours(view, host) and _has_unrecorded_cluster(view, host):
+            return _record_too_old(view, host)
+    return None
+
+
+def _has_unrecorded_cluster(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has joined, or has run a `kubeadm init` that the state record does not know."""
+    if host.done(JOIN_JOB):
+        return True
     entry = host.facts.journal.get(INIT_JOB) if host.facts is not None else None
-    known = {init_digest(view.state.cluster_id, attempt) for attempt in range(view.state.init.attempt + 1)}
-    return host.done(JOIN_JOB) or (entry is not None and entry.state in ("started", "done") and entry.digest not in known)
+    if entry is None or entry.state not in ("started", "done"):
+        return False
+    recorded = {init_digest(view.state.cluster_id, attempt) for attempt in range(view.state.init.attempt + 1)}
+    return entry.digest not in recorded
 
 
 def _not_lost(host: HostView) -> Problem:
+    """Return the problem of a host that was declared lost for a rebuild, but still belongs to the old control plane."""
     return Problem(
         Reason.RESTORE_FAILED,
         f"building the control plane again from a backup: {host.name} still belongs to the old one, and its etcd may go on with the old data",
@@ -201,6 +252,7 @@ def _not_lost(host: HostView) -> Problem:
 
 
 def _record_too_old(view: ClusterView, host: HostView) -> Problem:
+    """Return the problem of a state record that is older than the cluster on this host."""
     return Problem(
         Reason.STATE_UNREADABLE,
         f"{host.name} is already part of this cluster, but the state record {view.name}-state does not say so: the record is older than the cluster",
@@ -211,5 +263,8 @@ def _record_too_old(view: ClusterView, host: HostView) -> Problem:
     )
 
 
-def _answers(host: HostView) -> str:
-    return "" if host.facts is not None and host.facts.etcd is not None and host.facts.etcd.cluster_id else waits.ETCD
+def _etcd_cluster_id(host: HostView) -> str | None:
+    """Return the cluster ID that etcd on this host reports, or None while it does not answer."""
+    if host.facts is None or host.facts.etcd is None:
+        return None
+    return host.facts.etcd.cluster_id or None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
@@ -11,6 +12,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, etcd_lock, remove_member
 from sealcluster.phases.steps.join import RESET, join, reset
@@ -31,7 +33,7 @@ WHY = "it is not part of the control plane"
 
 
 class JoinControlPlane(Phase):
-    """Every join adds an etcd member: first a learner, then a voter."""
+    """The phase that joins control-plane hosts. Every join adds an etcd member: first a learner, then a voter."""
 
     name = JOIN_CONTROL_PLANE
     title = "joining the control plane"
@@ -43,99 +45,120 @@ class JoinControlPlane(Phase):
     exclusive_jobs = JOIN_JOBS
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The first host that can join; the others wait for it."""
+        """Plan the next action of each claimed host that has not joined. One of them goes first, the others wait."""
         total = len(view.control_plane)
-        joined = [h for h in view.control_plane if view.joined(h)]
-        missing = [h for h in view.control_plane if not view.joined(h) and h.name != (view.state.init.host if not view.initialized else "")]
-        claimed = [h for h in missing if h.done(CLAIM_JOB)]
+        done = sum(view.joined(host) for host in view.control_plane)
+        missing = [host for host in view.control_plane if not view.joined(host)]
+        claimed = [host for host in missing if host.done(CLAIM_JOB)]
         if not view.initialized:
             init = waits.for_step("kubeadm init", "init-control-plane")
-            return PhasePlan(
-                tuple(Action(self.name, JOIN, h.name, why=WHY, waiting_for=init) for h in claimed), done=len(joined), total=total
-            )
-        candidates = [h for h in claimed if not h.maintenance]
-        joining = [h for h in missing if self._joining(view, h)]
-        problems = (problem for host in candidates if host not in joining for problem in self._refused(view, host))
-        actions = self._in_turn(view, candidates, joining[0].name if joining else "")
-        return PhasePlan(tuple(actions), tuple(problems), done=len(joined), total=total)
+            others = [host for host in claimed if host.name != view.state.init.host]
+            actions = tuple(Action(self.name, JOIN, host.name, why=WHY, waiting_for=init) for host in others)
+            return PhasePlan(actions, done=done, total=total)
+        candidates = [host for host in claimed if not host.maintenance]
+        joining = [host.name for host in missing if self._is_joining(view, host)]
+        actions = tuple(self._one_at_a_time(view, candidates, joining[0] if joining else None))
+        problems = (self._problem(view, host) for host in candidates if host.name not in joining)
+        return PhasePlan(actions, tuple(filter(None, problems)), done=done, total=total)
 
-    def _in_turn(self, view: ClusterView, hosts: Sequence[HostView], first: str) -> Iterator[Action]:
-        """Yield each host's next action. etcd takes one change of its members at a time. `first`: the host that is joining."""
-        holder = unreachable_holder(view)
-        removing = next((h.name for h in view.hosts.values() if running_job(h, ETCD_JOB) or self._is_removed(view, h)), "")
+    def _one_at_a_time(self, view: ClusterView, hosts: Sequence[HostView], first: str | None) -> Iterator[Action]:
+        """Yield each host's next action, so that only one of them changes etcd's membership at a time.
+
+        `first` is the host that is joining already. If there is none, the first host that can join gets the turn.
+        """
+        lock_holder = unreachable_holder(view)
+        removing = next((host.name for host in view.hosts.values() if _is_removing_member(view, host)), None)
         for host in hosts:
-            kind, waiting_for = self._next(view, host)
-            watch = (host.name, *(h.name for h in view.joined_control_plane))
-            if not waiting_for and kind is not RESET:
-                if first not in ("", host.name):
-                    waiting_for, watch = waits.for_step(f"{first} to join", self.name, first), ()  # the end of that join is observed anyway
-                elif holder:
-                    waiting_for, watch = waiting_for_holder(holder), ()
-                elif removing:
-                    waiting_for, watch = waits.etcd_change(removing), (removing,)
+            kind, waiting_for = self._next_step(view, host)
+            watch = (host.name, *(member.name for member in view.joined_control_plane))
+            needs_a_turn = not waiting_for and kind is not RESET
+            if needs_a_turn:
+                if first is not None and first != host.name:
+                    waiting_for = waits.for_step(f"{first} to join", self.name, first)
+                    watch = ()  # the end of that join is observed anyway
+                elif lock_holder:
+                    waiting_for = waiting_for_holder(lock_holder)
+                    watch = ()
+                elif removing is not None:
+                    waiting_for = waits.etcd_change(removing)
+                    watch = (removing,)
                 elif not self._backing_off(view, host):
                     first = host.name
-            yield self._action(view, host, kind, WHY, waiting_for, watch)
+            yield self._action(view, host, kind, waiting_for, watch)
 
-    @staticmethod
-    def _is_removed(view: ClusterView, host: HostView) -> bool:
-        """True from the end of a leaving host's drain until its etcd member is gone: the removal waits for nobody any more."""
-        begun = host.leaving and host.was_control_plane and host.entry is not None and host.entry.leaving
-        return begun and host.facts is not None and host.name in view.drained and member_of(view, host) is not None
+    def _problem(self, view: ClusterView, host: HostView) -> Problem | None:
+        """Return why the host cannot join without a person, or None.
 
-    def _refused(self, view: ClusterView, host: HostView) -> tuple[Problem, ...]:
-        """The problem of a host that cannot join without a person: it lacks an adopted cluster's keys, or another host is down."""
+        It may lack the encryption keys of an adopted cluster, or another host may be down so that etcd cannot grow.
+        """
         if path := lacks_foreign_keys(view, host):
             text = f"{host.name} cannot join the control plane: it lacks the keys that encrypt the cluster's Secrets"
-            return (Problem(Reason.PREFLIGHT_FAILED, text, host.name, self.name, f"copy {path} from a control-plane host"),)
+            remedy = f"copy {path} from a control-plane host"
+            return Problem(Reason.PREFLIGHT_FAILED, text, host.name, self.name, remedy)
         etcd = etcd_state(view)
         refusal = reason_not_to_add(etcd)
+        if not refusal:
+            return None
         for other in view.control_plane:
-            member = member_of(view, other) if other.failures >= PATIENCE and view.down(other) else None
-            if refusal and member is not None and etcd.learners in ((), (member,)):
+            stays_down = other.failures >= PATIENCE and view.down(other)
+            if not stays_down:
+                continue
+            member = member_of(view, other)
+            no_other_learner = etcd.learners in ((), (member,))
+            if member is not None and no_other_learner:
                 text = f"{host.name} cannot join the control plane while {other.name} is down: waiting for {refusal}"
-                return (Problem(Reason.QUORUM_AT_RISK, text, host.name, self.name, give_up(view, other)),)
-        return ()
+                return Problem(Reason.QUORUM_AT_RISK, text, host.name, self.name, give_up(view, other))
+        return None
 
-    def _action(self, view: ClusterView, host: HostView, kind: ActionType, why: str, waiting_for: str, watch: tuple[str, ...]) -> Action:
-        undoes = "" if kind is JOIN else self.key(host.name, JOIN)
-        if kind is DROP:
-            on = view.leader.name if view.leader is not None else host.name
-            return Action(self.name, DROP, on, why=why, waiting_for=waiting_for, subject=host.name, watch=watch, undoes=undoes)
-        job = JOIN_JOB if kind is JOIN else RESET_JOB
-        return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, watch=watch, job=job, undoes=undoes)
+    def _action(
+        self,
+        view: ClusterView,
+        host: HostView,
+        kind: ActionType,
+        waiting_for: str | None,
+        watch: tuple[str, ...],
+    ) -> Action:
+        """Return the action of this kind for a host that is to join."""
+        action = Action(self.name, kind, host.name, why=WHY, waiting_for=waiting_for, watch=watch)
+        if kind is JOIN:
+            return replace(action, job=JOIN_JOB)
+        failed_join = self.key(host.name, JOIN)
+        if kind is RESET:
+            return replace(action, job=RESET_JOB, undoes=failed_join)
+        runs_on = view.leader or host  # a working member removes the stale one
+        return replace(action, host=runs_on.name, subject=host.name, undoes=failed_join)
 
     def _backing_off(self, view: ClusterView, host: HostView) -> bool:
-        """True while a failed join of this host waits for its retry. The next host may then go first."""
+        """Return whether a failed join of this host waits for its retry. The next host may then go first."""
         failed = view.failures.get(self.key(host.name, JOIN))
         return failed is not None and view.monotonic < failed.retry_at
 
-    def _joining(self, view: ClusterView, host: HostView) -> bool:
-        """True while this host joins: by an action of ours, or by a job that an earlier operator began."""
+    def _is_joining(self, view: ClusterView, host: HostView) -> bool:
+        """Return whether this host is joining, by an action of ours or by a job that an earlier operator began."""
         return self.key(host.name, JOIN) in view.running_keys or bool(running_job(host, JOIN_JOB))
 
-    def _next(self, view: ClusterView, host: HostView) -> tuple[ActionType, str]:
-        """The next action of this host, and what it waits for."""
+    def _next_step(self, view: ClusterView, host: HostView) -> tuple[ActionType, str | None]:
+        """Return the kind of this host's next action, and what that waits for apart from its turn."""
         if self.key(host.name, JOIN) in view.running_keys:
-            return JOIN, ""
+            return JOIN, None
         if must_reset(host):
-            return self._clean_up(view, host)
+            return self._clean_up_step(view, host)
         if running_job(host, JOIN_JOB):
-            return JOIN, ""
-        dead = dead_members(view)
-        if dead:
-            return JOIN, waits.for_step(f"the removal of the etcd member of {dead[0].name}", "remove-hosts", dead[0].name)
+            return JOIN, None
+        if dead := dead_members(view):
+            name = dead[0].name
+            return JOIN, waits.for_step(f"the removal of the etcd member of {name}", "remove-hosts", name)
         if member_of(view, host) is not None:
-            return DROP, "" if view.leader else REACHABLE_API_SERVER
-        if any(a.type is REMOVE_MEMBER for a in view.running.values()):
+            return DROP, _api_server_wait(view)
+        if any(action.type is REMOVE_MEMBER for action in view.running.values()):
             return JOIN, waits.for_time("another etcd change")
         if change := waiting_for_cluster(view, host):
             return JOIN, change
         return JOIN, self._missing_for_join(view, host)
 
     @staticmethod
-    def _missing_for_join(view: ClusterView, host: HostView) -> str:
-        """What the host or the cluster still lacks for the join; empty if nothing."""
+    def _missing_for_join(view: ClusterView, host: HostView) -> str | None:
+        """Return what the host or the cluster still lacks for the join, or None if the join can start."""
         if not bootstrapped(view, host):
             return waits.ITS_BOOTSTRAP
         if not certificates_ready(view, host):
@@ -148,21 +171,26 @@ class JoinControlPlane(Phase):
             return waits.for_person("the keys that encrypt Secrets", host.name)
         if closed_ports(view, host):
             return CLOSED_PORTS
-        return reason_not_to_add(etcd_state(view))
+        return reason_not_to_add(etcd_state(view)) or None
 
     @staticmethod
-    def _clean_up(view: ClusterView, host: HostView) -> tuple[ActionType, str]:
-        """An interrupted join may have made the host a voter. Then its member is removed in order before its data are wiped."""
+    def _clean_up_step(view: ClusterView, host: HostView) -> tuple[ActionType, str | None]:
+        """Return the kind of the next action after a failed join, and what that waits for.
+
+        An interrupted join may have made the host a voter. Its etcd member is then removed before its data are wiped.
+        """
         etcd = etcd_state(view)
         if not etcd.voters:
             return RESET, waits.ETCD
         member = member_of(view, host)
         if member is None or member.learner:
-            return RESET, ""
-        return DROP, reason_not_to_remove(etcd, member.name) or ("" if view.leader else REACHABLE_API_SERVER)
+            return RESET, None
+        if refusal := reason_not_to_remove(etcd, member.name):
+            return DROP, refusal
+        return DROP, _api_server_wait(view)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Clean up, remove a stale member, or join."""
+        """Reset the host after a failed join, remove its stale etcd member, or join it."""
         host = view.hosts[action.subject or action.host]
         if action.type is RESET:
             await reset(context, view, host)
@@ -174,5 +202,24 @@ class JoinControlPlane(Phase):
                 await join(context, view, host)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """All members of etcd see the change."""
-        return {action.host, action.subject or action.host, *(h.name for h in view().joined_control_plane)}
+        """Return the action's hosts and all members of etcd, because each of them sees the change."""
+        members = (host.name for host in view().joined_control_plane)
+        return {action.host, action.subject or action.host, *members}
+
+
+def _api_server_wait(view: ClusterView) -> Wait | None:
+    """Return the wait for an API server, or None if one answers."""
+    return REACHABLE_API_SERVER if view.leader is None else None
+
+
+def _is_removing_member(view: ClusterView, host: HostView) -> bool:
+    """Return whether the removal of an etcd member runs on this host, or that of its own member is about to start.
+
+    Once a leaving host is drained, the removal of its member waits for nobody any more.
+    """
+    if running_job(host, ETCD_JOB):
+        return True
+    if not host.leaving or not host.was_control_plane or host.facts is None:
+        return False
+    removal_began = host.entry is not None and host.entry.leaving
+    return removal_began and host.name in view.drained and member_of(view, host) is not None

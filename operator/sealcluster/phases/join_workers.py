@@ -7,6 +7,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.join import RESET, join, reset
 from sealcluster.rules import waits
@@ -21,7 +22,7 @@ JOIN = ActionType("join", "join the cluster", Stops.NOTHING)
 
 
 class JoinWorkers(Phase):
-    """Workers do not wait for each other."""
+    """The phase that runs `kubeadm join` on workers. They do not wait for each other."""
 
     name = "join-workers"
     title = "joining workers"
@@ -31,26 +32,30 @@ class JoinWorkers(Phase):
     exclusive_jobs = JOIN_JOBS
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Workers that are not part of the cluster."""
+        """Plan the next action of each claimed worker that is not part of the cluster."""
         actions = []
         done = 0
         for host in view.workers:
             if view.joined(host):
                 done += 1
             elif host.facts is not None and host.done(CLAIM_JOB):
-                why = "it is not part of the cluster"
-                if must_reset(host):
-                    actions.append(Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, JOIN)))
-                else:
-                    waiting_for = self._waiting_for(view, host)
-                    watch = tuple(closed_ports(view, host)) if waiting_for == CLOSED_PORTS else ()
-                    actions.append(Action(self.name, JOIN, host.name, why=why, waiting_for=waiting_for, watch=watch, job=JOIN_JOB))
+                actions.append(self._next_action(view, host))
         return PhasePlan(tuple(actions), done=done, total=len(view.workers))
 
+    def _next_action(self, view: ClusterView, host: HostView) -> Action:
+        """Plan the worker's join, or first its reset if an earlier join has failed."""
+        why = "it is not part of the cluster"
+        if must_reset(host):
+            return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, JOIN))
+        waiting_for = self._waiting_for(view, host)
+        watch = tuple(closed_ports(view, host)) if waiting_for == CLOSED_PORTS else ()
+        return Action(self.name, JOIN, host.name, why=why, waiting_for=waiting_for, watch=watch, job=JOIN_JOB)
+
     @staticmethod
-    def _waiting_for(view: ClusterView, host: HostView) -> str:
+    def _waiting_for(view: ClusterView, host: HostView) -> Wait | None:
+        """Return what the worker's join waits for, or None if it can start or runs already."""
         if running_job(host, JOIN_JOB):
-            return ""
+            return None
         if not view.initialized or view.leader is None:
             return REACHABLE_API_SERVER
         if change := waiting_for_cluster(view, host):
@@ -61,8 +66,14 @@ class JoinWorkers(Phase):
             return waits.ITS_HOSTS_FILE
         if not pulled_or_failed(view, host):
             return waits.ITS_CONTAINER_IMAGES
-        return CLOSED_PORTS if closed_ports(view, host) else ""
+        if closed_ports(view, host):
+            return CLOSED_PORTS
+        return None
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Clean up or join."""
-        await (join if action.type is JOIN else reset)(context, view, view.hosts[action.host])
+        """Join the worker, or reset it after a failed join."""
+        host = view.hosts[action.host]
+        if action.type is JOIN:
+            await join(context, view, host)
+        else:
+            await reset(context, view, host)

@@ -1,4 +1,7 @@
-"""Publish the admin kubeconfig as Secret `<name>-kubeconfig`. It always points to the control plane's own address or to a healthy API server."""
+"""Publish the admin kubeconfig as Secret `<name>-kubeconfig`.
+
+It always points to the control plane's own address or to a healthy API server.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ WRITE = ActionType("write", "write the kubeconfig", Stops.NOTHING)
 
 
 class Kubeconfig(Phase):
-    """For people and tools outside the cluster."""
+    """The phase that publishes the kubeconfig for people and tools outside the cluster."""
 
     name = "kubeconfig"
     title = "publishing the kubeconfig"
@@ -21,23 +24,19 @@ class Kubeconfig(Phase):
     needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """One action if there is none, if its API server no longer answers, or if two thirds of its certificate's life have passed."""
+        """Plan a new kubeconfig if it is missing, its API server does not answer, or its certificate is due."""
         if not view.initialized or view.pki is None:
             return PhasePlan(total=1)
-        own = own_address(view)
-        ready = (h.api_address for h in view.serving_control_plane if h.name in view.cluster.ready_control_plane)
-        good = any(_server(view, address) in (view.kubeconfig or "") for address in ([own] if own else ready))
-        due = is_due(view, view.kubeconfig_renewal) and not wrong_clock(view)
-        if view.kubeconfig and ((good and not due) or view.leader is None):
+        why = _why_write(view)
+        if why is None:
             return PhasePlan(done=1, total=1)
-        waiting_for = "" if view.leader is not None else REACHABLE_API_SERVER
-        why = "two thirds of its certificate's life have passed" if view.kubeconfig_renewal else "the certificate authorities were replaced"
-        if not good:
-            why = "it is missing, or its API server does not answer or was replaced"
+        if view.kubeconfig and view.leader is None:  # there is no better API server to point to
+            return PhasePlan(done=1, total=1)
+        waiting_for = REACHABLE_API_SERVER if view.leader is None else None
         return PhasePlan((Action(self.name, WRITE, why=why, waiting_for=waiting_for),), total=1)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Issue a client certificate and store both."""
+        """Issue a client certificate, and publish a kubeconfig with it."""
         assert view.pki is not None and view.leader is not None
         text = context.certs.kubeconfig(
             view.pki,
@@ -51,12 +50,37 @@ class Kubeconfig(Phase):
         await context.executor.save_kubeconfig(text)
 
 
-def own_address(view: ClusterView) -> str:
-    """`spec.endpoint.address` once it has answered; empty before that. It stays published while it moves from one host to another."""
-    address = str(view.spec.endpoint.address or "")
-    answered = view.cluster.address_serves or _server(view, address) in (view.kubeconfig or "")
-    return address if address and answered else ""
+def own_address(view: ClusterView) -> str | None:
+    """Return `spec.endpoint.address` once an API server has answered there, and None before that.
+
+    It stays published while it moves from one host to another.
+    """
+    if not view.spec.endpoint.address:
+        return None
+    address = str(view.spec.endpoint.address)
+    has_answered = view.cluster.address_serves or _points_to(view, address)
+    return address if has_answered else None
 
 
-def _server(view: ClusterView, address: str) -> str:
-    return f"https://{address}:{view.spec.endpoint.port}\n"
+def _why_write(view: ClusterView) -> str | None:
+    """Return why a new kubeconfig is needed, or None if the published one is good."""
+    if not _has_good_server(view):
+        return "it is missing, or its API server does not answer or was replaced"
+    if not is_due(view, view.kubeconfig_renewal) or wrong_clock(view):
+        return None
+    if view.kubeconfig_renewal:
+        return "two thirds of its certificate's life have passed"
+    return "the certificate authorities were replaced"  # which sets the time of its renewal to 0
+
+
+def _has_good_server(view: ClusterView) -> bool:
+    """Return whether the kubeconfig points to the control plane's own address or, without one, to a ready host."""
+    if address := own_address(view):
+        return _points_to(view, address)
+    ready = (host for host in view.serving_control_plane if host.name in view.cluster.ready_control_plane)
+    return any(_points_to(view, host.api_address) for host in ready)
+
+
+def _points_to(view: ClusterView, address: str) -> bool:
+    """Return whether there is a published kubeconfig, and its server is at this address."""
+    return f"https://{address}:{view.spec.endpoint.port}\n" in (view.kubeconfig or "")

@@ -1,13 +1,16 @@
-"""Approve the serving certificates of kubelets, so that API servers and clients such as `kubectl logs` can verify whom they talk to.
+"""Approve the serving certificates of kubelets, and replace client certificates that they cannot renew.
 
-Kubernetes leaves this decision to others, because a node could ask for the name of another machine. We know each host's name and address.
+With a serving certificate, API servers and clients such as `kubectl logs` can verify whom they talk to. Kubernetes
+leaves the approval to others, because a node could ask for the name of another machine. We know each host's name and
+address.
 
-Kubelets renew their client certificates themselves, but only while these are valid. This phase replaces those that
-have expired, for example on a host that was switched off.
+Kubelets renew their client certificates themselves, but only while these are valid. This phase replaces those that have
+expired, for example on a host that was switched off.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
@@ -27,12 +30,15 @@ APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Sto
 REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING)
 
 REPLACE_JOB = "kubelet-expired-certificates"
-ASKS_AGAIN = 60
+KUBELET_RETRY_SECONDS = 60
 """Seconds within which a kubelet asks again after a denial."""
 
 
 class KubeletCertificates(Phase):
-    """A kubelet without a valid certificate does not even start static pods, so a restore of etcd needs this too."""
+    """The phase that approves and replaces the certificates of kubelets.
+
+    It acts during a restore of etcd too, because a kubelet without a valid certificate does not even start static pods.
+    """
 
     name = "kubelet-certificates"
     title = "approving kubelet certificates"
@@ -41,81 +47,105 @@ class KubeletCertificates(Phase):
     needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Replacements and approvals. A kubelet that restarts stops no pod, so hosts do not take turns."""
-        reasons = ((host.name, _why_replace(view, host)) for host in view.desired if view.pki is not None)
-        replacements = (Action(self.name, REPLACE, name, why=why, waiting_for=wrong_clock(view)) for name, why in reasons if why)
+        """Plan replacements and approvals. A kubelet that restarts stops no pod, so hosts do not take turns."""
         plan = self._approvals(view)
-        return replace(plan, actions=(*replacements, *plan.actions))
+        return replace(plan, actions=(*self._replacements(view), *plan.actions))
+
+    def _replacements(self, view: ClusterView) -> Iterator[Action]:
+        """Yield a replacement for each kubelet that cannot renew its certificates itself."""
+        if view.pki is None:
+            return
+        for host in view.desired:
+            why = _why_replace(view, host)
+            if why is not None:
+                yield Action(self.name, REPLACE, host.name, why=why, waiting_for=wrong_clock(view))
 
     def _approvals(self, view: ClusterView) -> PhasePlan:
-        """Hosts whose kubelet waits for a certificate. Requests for names or addresses of other machines are left to a
-        person. In clusters without hardened defaults, somebody else may approve such requests."""
+        """Plan an approval for each host whose kubelet waits for a serving certificate.
+
+        Requests for names or addresses of other machines are left to a person. In a cluster without hardened defaults,
+        all requests are left alone: somebody else may approve them.
+        """
         if not view.state.hardened or view.state.restore.running:
             return PhasePlan()
-        hosts = {h.name: h for h in view.desired if h.entry is not None}
-        actions, problems = {}, {}
+        hosts = {host.name: host for host in view.desired if host.entry is not None}
+        actions = {}
+        problems = {}
         for request in view.cluster.serving_requests:
             host = hosts.get(request.node)
             if host is None:
                 continue
-            if _own(host, request) or _outdated(view, host, request):
-                why = "its kubelet asks for it"
-                known = _own(host, request) or _reported(view, host)
-                waiting_for = "" if known else waits.for_health("its kubelet to report its addresses", host.name)
-                actions[host.name] = Action(self.name, APPROVE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
+            if _can_decide(view, host, request):
+                actions[host.name] = self._approval(view, host, request)
             else:
-                problems[host.name] = self._foreign(host, request)
-        return PhasePlan(tuple(actions.values()), tuple(problems.values()), done=len(hosts) - len({*actions, *problems}), total=len(hosts))
+                problems[host.name] = self._foreign_names_problem(host, request)
+        done = len(hosts) - len({*actions, *problems})
+        return PhasePlan(tuple(actions.values()), tuple(problems.values()), done=done, total=len(hosts))
 
-    def _foreign(self, host: HostView, request: ServingRequest) -> Problem:
+    def _approval(self, view: ClusterView, host: HostView, request: ServingRequest) -> Action:
+        """Plan the answer to a request. One for other names waits until the kubelet has updated its Node."""
+        waiting_for = None
+        if not _asks_for_own_names(host, request) and not _has_updated_node(view, host):
+            waiting_for = waits.for_health("its kubelet to report its addresses", host.name)
+        why = "its kubelet asks for it"
+        return Action(self.name, APPROVE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
+
+    def _foreign_names_problem(self, host: HostView, request: ServingRequest) -> Problem:
+        """Return the problem of a kubelet that asks for names which are not those of its host."""
         names = ", ".join(sorted(request.names)[:5]) or "something else than its own names"
-        return Problem(
-            Reason.CERTIFICATE_FAILED,
-            f"{host.name}: its kubelet asks for a serving certificate for {names}, but the host is on record as {host.name}, {host.node_ip}",
-            host.name,
-            self.name,
-            f"if these names belong to the host, run: kubectl certificate approve {request.name}; otherwise, deny it and examine the host",
-        )
+        asked = f"its kubelet asks for a serving certificate for {names}"
+        message = f"{host.name}: {asked}, but the host is on record as {host.name}, {host.node_ip}"
+        command = f"kubectl certificate approve {request.name}"
+        remedy = f"if these names belong to the host, run: {command}; otherwise, deny it and examine the host"
+        return Problem(Reason.CERTIFICATE_FAILED, message, host.name, self.name, remedy)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Replace or approve."""
+        """Replace the kubelet's certificates, or answer its requests for a serving certificate."""
         host = view.hosts[action.host]
         if action.type is REPLACE:
             identity = digest(REPLACE_JOB, str(host.kubelet_expiry))
-            await renew_kubelet(context, view, host, step=REPLACE_JOB, identity=identity, ca=_trusted(view, host))
+            await renew_kubelet(context, view, host, step=REPLACE_JOB, identity=identity, ca=_trusted_ca(view, host))
         else:
             await self._approve(context, view, host)
 
     @staticmethod
     async def _approve(context: Context, view: ClusterView, host: HostView) -> None:
-        """Approve every good request of the host. A kubelet that restarted has several, and uses only the newest.
+        """Approve every request for the host's own names. Deny outdated requests until there is such a one.
 
-        Deny an outdated one, because its kubelet waits 15 minutes for an answer before it asks again.
+        A kubelet that restarted has several requests, and uses only the newest. Without a denial, it waits 15 minutes
+        for an answer before it asks again.
         """
         workload = context.executor.workload
         requests = view.cluster.serving_requests
-        for _ in range(ASKS_AGAIN):
-            clear = [r for r in requests if r.node == host.name and (_own(host, r) or _outdated(view, host, r))]
-            for request in clear:
-                await workload.decide(request, approve=_own(host, request))
-            if any(_own(host, request) for request in clear):
+        for _ in range(KUBELET_RETRY_SECONDS):
+            from_host = [request for request in requests if request.node == host.name]
+            decidable = [request for request in from_host if _can_decide(view, host, request)]
+            for request in decidable:
+                await workload.decide(request, approve=_asks_for_own_names(host, request))
+            if any(_asks_for_own_names(host, request) for request in decidable):
                 return
             await context.clock.sleep(1)
             requests = await workload.serving_requests()
 
 
-def _why_replace(view: ClusterView, host: HostView) -> str:
-    """Why the kubelet needs certificates from us; empty if it does not."""
+def _why_replace(view: ClusterView, host: HostView) -> str | None:
+    """Return why the kubelet needs certificates from us, or None if it does not."""
     if kubelet_expired(view, host):
         return "they have expired"
     if kubelet_fell_back(view, host):
         return "the former certificate authority signed them"
-    begun = host.facts is not None and REPLACE_JOB in host.facts.journal and view.joined(host)
-    return "their installation was interrupted" if begun and not host.done(REPLACE_JOB) else ""
+    if host.facts is None or REPLACE_JOB not in host.facts.journal:
+        return None
+    if view.joined(host) and not host.done(REPLACE_JOB):
+        return "their installation was interrupted"
+    return None
 
 
-def _trusted(view: ClusterView, host: HostView) -> str:
-    """The CA that the kubelet trusts now. During a rotation, one kubelet after another changes to the new one."""
+def _trusted_ca(view: ClusterView, host: HostView) -> str:
+    """Return the certificate of the CA that the kubelet trusts now.
+
+    During a rotation, one kubelet after another changes to the new CA.
+    """
     pki = view.pki
     assert pki is not None
     if rotating(pki) and host.done(KUBELET_TRUST_JOB, successor_digest(pki)):
@@ -123,21 +153,36 @@ def _trusted(view: ClusterView, host: HostView) -> str:
     return in_use(pki.ca)[0]
 
 
-def _own(host: HostView, request: ServingRequest) -> bool:
-    """True if the certificate would be valid for this host only."""
+def _can_decide(view: ClusterView, host: HostView, request: ServingRequest) -> bool:
+    """Return whether the request can be approved or denied without a person."""
+    return _asks_for_own_names(host, request) or _is_outdated(view, host, request)
+
+
+def _asks_for_own_names(host: HostView, request: ServingRequest) -> bool:
+    """Return whether the requested certificate would be valid for this host only."""
     return bool(request.names) and request.names <= {host.name, host.node_ip, host.node_ipv6}
 
 
-def _outdated(view: ClusterView, host: HostView, request: ServingRequest) -> bool:
-    """True if the kubelet asks for addresses that its Node does not have (any more).
+def _is_outdated(view: ClusterView, host: HostView, request: ServingRequest) -> bool:
+    """Return whether the kubelet asks for addresses that its Node does not have, or took them from a stale Node.
 
-    After a lost host was replaced, its Node comes back with the snapshot of etcd. The new host's kubelet first asks for the addresses in there.
+    After a lost host was replaced, its Node comes back with the snapshot of etcd. The new host's kubelet first asks for
+    the addresses in there.
+    """
+    if not request.names:
+        return False
+    node = view.node(host)
+    if node is None or not _has_updated_node(view, host):
+        return True
+    return not request.names <= node.addresses
+
+
+def _has_updated_node(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's kubelet has updated its Node since the host booted.
+
+    Nobody can tell while the host does not answer, so the Node then counts as updated.
     """
     node = view.node(host)
-    return bool(request.names) and (not _reported(view, host) or node is None or not request.names <= node.addresses)
-
-
-def _reported(view: ClusterView, host: HostView) -> bool:
-    """True once the kubelet of this host has updated its Node. Nobody knows while the host does not answer."""
-    node = view.node(host)
-    return node is not None and (host.facts is None or node.boot_id == host.facts.boot_id)
+    if node is None:
+        return False
+    return host.facts is None or node.boot_id == host.facts.boot_id

@@ -1,6 +1,7 @@
-"""The load balancer of each worker: a static pod that forwards to the API servers.
+"""Keep the load balancer of each worker, a static pod that forwards to the API servers, up to date.
 
-The worker's join writes it first (`phases/steps/join.py`). This phase waits until it answers, and rewrites it when the control plane changes.
+The worker's join writes it first (`phases/steps/join.py`). This phase waits until it answers, and rewrites it when the
+control plane changes.
 """
 
 from __future__ import annotations
@@ -39,62 +40,100 @@ _ADDRESS = re.compile(r"https://[\d.]+:")
 
 
 class LoadBalancer(Phase):
-    """lvscare or haproxy on every worker, in front of all control-plane hosts."""
+    """The phase that runs lvscare or haproxy on every worker, in front of all control-plane hosts."""
 
     name = "load-balancer"
     title = "configuring the workers' load balancers"
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Joined workers whose files differ, and those whose load balancer does not answer yet. Needs no images once the files exist."""
-        actions, problems = [], []
-        done = 0
-        workers = [h for h in view.workers if view.joined(h) and balancer_known(view, h) and prepared(h)]
+        """Plan the next action of each joined worker whose load balancer is outdated, silent or bypassed.
+
+        It needs no images once the files exist.
+        """
+        joined = (host for host in view.workers if view.joined(host))
+        workers = [host for host in joined if balancer_known(view, host) and prepared(host)]
         if not view.joined_control_plane:
             return PhasePlan(total=len(view.workers))
+        actions = []
+        problems = []
         for host in workers:
-            own = balancer(view, host) != EXTERNAL
-            interrupted = host.facts is not None and WRITE_JOB in host.facts.journal and not host.done(WRITE_JOB)
-            if own and (interrupted or not balancer_written(view, host)):
-                actions.append(Action(self.name, WRITE, host.name, why="its list of API servers differs", job=WRITE_JOB))
-            elif own and not balancer_answers(view, host):
-                waiting_for = waits.for_health("the load balancer to answer", host.name)
-                actions.append(Action(self.name, WAIT, host.name, why="its pod is starting", waiting_for=waiting_for, watch=(host.name,)))
-                if host.facts is not None and host.facts.balancer_crash:
-                    message = f"starting the load balancer on {host.name}: {host.facts.balancer_crash}"
-                    problems.append(Problem(Reason.ENDPOINT_UNREACHABLE, message, host.name, self.name, _CRASH_REMEDY, terminal=False))
-            elif _bypassed(host):
-                actions.append(Action(self.name, CONNECT, host.name, why="it depends on one API server"))
-            else:
-                done += 1
-        return PhasePlan(tuple(actions), tuple(problems), done=done, total=len(view.workers))
+            action = self._next_action(view, host)
+            if action is None:
+                continue
+            actions.append(action)
+            crash = host.facts.balancer_crash if host.facts is not None else None
+            if action.type is WAIT and crash:
+                problems.append(self._crash_problem(host, crash))
+        return PhasePlan(tuple(actions), tuple(problems), done=len(workers) - len(actions), total=len(view.workers))
+
+    def _next_action(self, view: ClusterView, host: HostView) -> Action | None:
+        """Plan to write the load balancer, to wait for it, or to connect kubelet to it. Return None if all is done."""
+        if balancer(view, host) != EXTERNAL:
+            if _write_was_interrupted(host) or not balancer_written(view, host):
+                return Action(self.name, WRITE, host.name, why="its list of API servers differs", job=WRITE_JOB)
+            if not balancer_answers(view, host):
+                wait = waits.for_health("the load balancer to answer", host.name)
+                why = "its pod is starting"
+                return Action(self.name, WAIT, host.name, why=why, waiting_for=wait, watch=(host.name,))
+        if _kubelet_bypasses_balancer(host):
+            return Action(self.name, CONNECT, host.name, why="it depends on one API server")
+        return None
+
+    def _crash_problem(self, host: HostView, crash: str) -> Problem:
+        """Return the problem of a load balancer whose container has crashed."""
+        message = f"starting the load balancer on {host.name}: {crash}"
+        return Problem(Reason.ENDPOINT_UNREACHABLE, message, host.name, self.name, _CRASH_REMEDY, terminal=False)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Write the files. kubelet starts the pod."""
+        """Write the load balancer's files, from which kubelet starts the pod, or connect kubelet to it."""
         host = view.hosts[action.host]
-        if action.type is CONNECT:
-            server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
-            await context.executor.run(
-                host.name, Job("connect-kubelet", digest(server), ConnectKubelet(server), timeout=60), reason=Reason.HOST_CHANGE_FAILED
-            )
-            return
-        files = balancer_files(view, host)
-        remove = tuple(f"{MANIFESTS}/{m}" for m in other_manifests(view, host))
-        identity = digest(*(part for f in files for part in (f.path, f.content)), *remove)
-        op = WriteBalancer(files, remove, balancer_manifest(view, host).removesuffix(".yaml"))
-        await context.executor.run(host.name, Job(WRITE_JOB, identity, op, timeout=120), reason=Reason.HOST_CHANGE_FAILED)
+        job = _connect_job(view) if action.type is CONNECT else _write_job(view, host)
+        await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
-        """Whether every load balancer answers. Only its own worker can tell. Those of workers in maintenance do not matter."""
-        unseen = [h.name for h in view.workers if h.maintenance or (view.joined(h) and h.facts is None)]
-        value = provisioning(plan, "the load balancer of a worker does not answer yet")
-        if unseen and not plan.actions and plan.done + len(unseen) >= plan.total:
-            missed = [name for name in unseen if not view.hosts[name].maintenance]
-            text = f"cannot be observed on {', '.join(missed[:10])}"
-            value = ConditionValue.unknown(Reason.HOST_UNREACHABLE, text) if missed else ConditionValue.true()
-        return {ConditionType.ENDPOINT_REACHABLE: value}
+        """Return the condition `EndpointReachable`."""
+        return {ConditionType.ENDPOINT_REACHABLE: _reachability(view, plan)}
 
 
-def _bypassed(host: HostView) -> bool:
-    """True if the kubelet uses the address of one API server, as it does on workers that some earlier releases joined."""
+def _reachability(view: ClusterView, plan: PhasePlan) -> ConditionValue:
+    """Return whether every load balancer answers. Those of workers in maintenance do not matter.
+
+    Only its own worker can tell, so the answer is unknown while a worker is unreachable.
+    """
+    in_service = [host for host in view.workers if not host.maintenance]
+    unreachable = [host.name for host in in_service if view.joined(host) and host.facts is None]
+    unchecked = len(unreachable) + sum(host.maintenance for host in view.workers)
+    others_answer = not plan.actions and plan.done + unchecked >= plan.total
+    if not others_answer:
+        return provisioning(plan, "the load balancer of a worker does not answer yet")
+    if unreachable:
+        return ConditionValue.unknown(Reason.HOST_UNREACHABLE, f"cannot be observed on {', '.join(unreachable[:10])}")
+    return ConditionValue.true()
+
+
+def _write_job(view: ClusterView, host: HostView) -> Job:
+    """Return the job that writes the worker's load balancer and removes one of the other kind."""
+    files = balancer_files(view, host)
+    remove = tuple(f"{MANIFESTS}/{manifest}" for manifest in other_manifests(view, host))
+    contents: list[str | bytes] = []
+    for file in files:
+        contents += [file.path, file.content]
+    op = WriteBalancer(files, remove, balancer_manifest(view, host).removesuffix(".yaml"))
+    return Job(WRITE_JOB, digest(*contents, *remove), op, timeout=120)
+
+
+def _connect_job(view: ClusterView) -> Job:
+    """Return the job that points kubelet to the control plane's name, which leads to the load balancer."""
+    server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
+    return Job("connect-kubelet", digest(server), ConnectKubelet(server), timeout=60)
+
+
+def _write_was_interrupted(host: HostView) -> bool:
+    """Return whether the job that writes the load balancer has begun on the host and has not succeeded."""
+    return host.facts is not None and WRITE_JOB in host.facts.journal and not host.done(WRITE_JOB)
+
+
+def _kubelet_bypasses_balancer(host: HostView) -> bool:
+    """Return whether the kubelet uses the address of one API server, as on workers that earlier releases joined."""
     return host.facts is not None and _ADDRESS.match(host.facts.kubelet_server) is not None

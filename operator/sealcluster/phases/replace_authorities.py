@@ -1,9 +1,12 @@
-"""Replace the certificate authorities (CAs) of a running cluster, if a person asks for it (the annotation `sealcluster.io/rotate-authorities`).
+"""Replace the certificate authorities (CAs) of a running cluster, if a person asks for it.
 
-New CAs are created beside the former ones, and from then on they sign. First the certificates of the control plane are issued again (the phase
-`certificates`), then those of each kubelet. Everybody accepts them, because they come with a link to the former CA (`core.authorities`). The former
-CAs are dropped once a person has handed out the new kubeconfig and says so (`sealcluster.io/retire-authorities`). Then one control-plane host
-after another changes to the new ones. The API answers all the time, and no pod has to restart.
+The request is the annotation `sealcluster.io/rotate-authorities`. New CAs are created beside the former ones, and from
+then on they sign. First the certificates of the control plane are issued again (the phase `certificates`), then those
+of each kubelet. Everybody accepts them, because they come with a link to the former CA (`core.authorities`).
+
+The former CAs are dropped once a person has handed out the new kubeconfig and says so
+(`sealcluster.io/retire-authorities`). Then one control-plane host after another changes to the new ones. The API
+answers all the time, and no pod has to restart.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.requests import UNLESS_RUNNING, with_served
 from sealcluster.core.state import RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import REQUEST_JOB, renew_kubelet
 from sealcluster.rules import waits
@@ -33,7 +37,7 @@ from sealcluster.rules.certificates import (
     expires_soon,
     hosts_with_old_authorities,
     kubelet_fell_back,
-    restart_digest,
+    pending_restart_digest,
     retiring,
     successor_digest,
 )
@@ -53,7 +57,7 @@ END_OF_MAINTENANCE = waits.for_person("its maintenance to end", waits.OWN_HOST)
 
 
 class ReplaceAuthorities(Phase):
-    """Each step follows from the state record, the stored CAs and what the hosts have."""
+    """The phase that rotates the CAs. Each step follows from the state record, the stored CAs and the hosts."""
 
     name = REPLACE_AUTHORITIES
     title = "replacing certificate authorities"
@@ -63,119 +67,183 @@ class ReplaceAuthorities(Phase):
     exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """The next steps; nothing in a cluster that keeps its CAs."""
+        """Plan the current stage of a rotation: create the CAs, renew the kubelets, retire, or change the hosts."""
         if view.pki is None or not view.initialized:
             return PhasePlan()
-        rotation, request = view.state.rotation, requested(view, ROTATE_AUTHORITIES_ANNOTATION)
-        if request.endswith(UNLESS_RUNNING) and (rotation.running or rotating(view.pki) or hosts_with_old_authorities(view)):
+        rotation = view.state.rotation
+        request = requested(view, ROTATE_AUTHORITIES_ANNOTATION)
+        if request.endswith(UNLESS_RUNNING) and _is_under_way(view, view.pki):
             return PhasePlan((Action(self.name, CONTINUE, why=f"{request} was requested"),), total=1)
         if rotating(view.pki):
-            return self._renew(view, view.pki) if rotation.running else PhasePlan((self._retire(view),), total=1)
-        distrusting = hosts_with_old_authorities(view)
-        if distrusting:
-            return self._trust(view, distrusting)
+            if rotation.running:
+                return self._plan_renewals(view, view.pki)
+            return PhasePlan((self._retire(view),), total=1)  # the removal of the former CAs was interrupted
+        with_old_authorities = hosts_with_old_authorities(view)
+        if with_old_authorities:
+            return self._plan_changes(view, with_old_authorities)
         if rotation.running or request:
-            return PhasePlan((Action(self.name, CREATE, why="it was requested", waiting_for=view.first_unhealthy),), total=1)
+            create = Action(self.name, CREATE, why="it was requested", waiting_for=view.first_unhealthy)
+            return PhasePlan((create,), total=1)
         return PhasePlan()
 
     def _retire(self, view: ClusterView) -> Action:
-        """A host that joins or leaves at this moment may still need the former ones."""
-        waiting_for = next((waits.removal(h.name) for h in view.leaving), "")
-        waiting_for = waiting_for or next((waits.join(h) for h in view.desired if may_be_joining(view, h)), "")
-        return Action(self.name, RETIRE, why="nothing needs them any more", waiting_for=waiting_for)
+        """Plan the removal of the former CAs. It waits for joining and leaving hosts, which may still need them."""
+        return Action(self.name, RETIRE, why="nothing needs them any more", waiting_for=_join_or_removal(view))
 
-    def _renew(self, view: ClusterView, pki: PKI) -> PhasePlan:
-        """Each kubelet after the control plane, whose certificates it must trust then."""
-        joined = [h for h in view.desired if view.joined(h)]
-        left = [h for h in joined if not h.done(KUBELET_TRUST_JOB, successor_digest(pki))]
-        old = [h.name for h in view.control_plane if view.joined(h) and (h.facts is None or h.missing_certificates or restart_digest(h))]
-        actions = tuple(self._renewals(view, left, old))
-        if left or old:
-            return PhasePlan(actions, done=len(joined) - len(left), total=len(joined))
+    def _plan_renewals(self, view: ClusterView, pki: PKI) -> PhasePlan:
+        """Plan new certificates for each kubelet, and after the last one the removal of the former CAs."""
+        joined = [host for host in view.desired if view.joined(host)]
+        total = len(joined)
+        kubelets = [host for host in joined if not host.done(KUBELET_TRUST_JOB, successor_digest(pki))]
+        unrenewed = _unrenewed_control_plane_host(view)
+        actions = tuple(self._renew_kubelets(view, kubelets, unrenewed))
+        if kubelets or unrenewed is not None:
+            return PhasePlan(actions, done=total - len(kubelets), total=total)
         if retiring(view):
-            return PhasePlan((self._retire(view),), done=len(joined), total=len(joined))
-        request = view.state.rotation.request
-        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {RETIRE_AUTHORITIES_ANNOTATION}={request}"
-        text = "the former certificate authorities are still accepted, with every kubeconfig that was copied before their replacement"
-        remedy = (
-            f"once people and tools have the new kubeconfig, run: {command}; without an operator: sealcluster rotate-authorities --retire"
-        )
-        problem = Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
-        return PhasePlan(problems=(problem,), done=len(joined), total=len(joined))
+            return PhasePlan((self._retire(view),), done=total, total=total)
+        return PhasePlan(problems=(self._awaiting_approval(view),), done=total, total=total)
 
-    def _renewals(self, view: ClusterView, left: list[HostView], old: list[str]) -> Iterator[Action]:
-        """A few at a time, and none while a Node is not Ready: if something is wrong, it must not reach every host."""
-        working = [h for h in view.desired if view.joined(h) and not h.maintenance]
-        unready = next((h.name for h in working if not ((node := view.node(h)) and node.ready)), "")
-        free = max_unavailable(view) - sum(action.type is RENEW for action in view.running.values())
-        for host in left:
-            running = self.key(host.name, RENEW) in view.running_keys
-            waiting_for = ""
+    def _awaiting_approval(self, view: ClusterView) -> Problem:
+        """Return the problem that asks a person to approve the removal of the former CAs."""
+        annotation = f"{RETIRE_AUTHORITIES_ANNOTATION}={view.state.rotation.request}"
+        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
+        text = "the former certificate authorities are still accepted, with every kubeconfig that was copied before their replacement"
+        alternative = "without an operator: sealcluster rotate-authorities --retire"
+        remedy = f"once people and tools have the new kubeconfig, run: {command}; {alternative}"
+        return Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
+
+    def _renew_kubelets(self, view: ClusterView, hosts: list[HostView], unrenewed: str | None) -> Iterator[Action]:
+        """Yield the renewal of each of these kubelets. A few run at a time, and none while another Node is not Ready.
+
+        If something is wrong, it must not reach every host. All of them wait for `unrenewed`, a control-plane host that
+        may still use certificates of the former CA, which a renewed kubelet would refuse.
+        """
+        unready = _first_unready_node(view)
+        free_slots = max_unavailable(view) - sum(action.type is RENEW for action in view.running.values())
+        why = "the former certificate authority signed them"
+        for host in hosts:
+            needs_a_slot = self.key(host.name, RENEW) not in view.running_keys
+            waiting_for = None
             if host.maintenance:
                 waiting_for = END_OF_MAINTENANCE
             elif host.facts is None:
                 waiting_for = waits.ITS_ANSWER
-            elif not view.cluster.reachable:  # without the Nodes, a control-plane host that does not answer is not among `old`
+            elif not view.cluster.reachable:  # without the Nodes, an unreachable host does not count as `unrenewed`
                 waiting_for = REACHABLE_API_SERVER
-            elif old:
-                waiting_for = waits.certificates(old[0])
-            elif unready not in ("", host.name):
+            elif unrenewed is not None:
+                waiting_for = waits.certificates(unrenewed)
+            elif unready is not None and unready != host.name:
                 waiting_for = waits.node(unready)
-            elif not running and free <= 0:
+            elif needs_a_slot and free_slots <= 0:
                 waiting_for = waits.for_time("another host")
-            if not waiting_for and not running:
-                free -= 1
-            yield Action(
-                self.name, RENEW, host.name, why="the former certificate authority signed them", waiting_for=waiting_for, watch=(host.name,)
-            )
+            elif needs_a_slot:
+                free_slots -= 1
+            yield Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
 
-    def _trust(self, view: ClusterView, hosts: tuple[HostView, ...]) -> PhasePlan:
-        """One control-plane host after another."""
-        reasons = {h.name: _reason_not_to_change(view, h) for h in hosts}
-        running = next((a.host for a in view.running.values() if a.type is TRUST), "")
-        first = running or next((name for name, reason in reasons.items() if not reason), hosts[0].name)
-        watch = tuple(h.name for h in view.joined_control_plane)
+    def _plan_changes(self, view: ClusterView, hosts: tuple[HostView, ...]) -> PhasePlan:
+        """Plan the change of these control-plane hosts to the new CAs, one after another."""
+        own_waits = {host.name: _change_waits_for(view, host) for host in hosts}
+        running = [action.host for action in view.running.values() if action.type is TRUST]
+        ready = [host.name for host in hosts if not own_waits[host.name]]
+        first = next(iter(running + ready), hosts[0].name)
+        watch = tuple(host.name for host in view.joined_control_plane)
         actions = []
         for host in hosts:
-            waiting_for = reasons[host.name] or ("" if host.name == first else waits.for_step(f"{first} to change", self.name, first))
-            why = "it still has the former ones"
-            urgent = expires_soon(view, host)
-            actions.append(Action(self.name, TRUST, host.name, why=why, waiting_for=waiting_for, urgent=urgent, watch=watch, job=TRUST_JOB))
+            waiting_for = own_waits[host.name]
+            if not waiting_for and host.name != first:
+                waiting_for = waits.for_step(f"{first} to change", self.name, first)
+            action = Action(
+                self.name,
+                TRUST,
+                host.name,
+                why="it still has the former ones",
+                waiting_for=waiting_for,
+                urgent=expires_soon(view, host),
+                watch=watch,
+                job=TRUST_JOB,
+            )
+            actions.append(action)
         total = len(view.joined_control_plane)
         return PhasePlan(tuple(actions), done=total - len(hosts), total=total)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """One step. Each is safe to repeat after a crash at any point."""
-        executor, pki = context.executor, view.pki
+        """Carry out one step of the rotation. Each is safe to repeat after a crash at any point."""
+        executor = context.executor
+        pki = view.pki
         assert pki is not None
         if action.type is CREATE:
-            await executor.update_state(lambda state: _begun(view, state))
+            await executor.update_state(lambda state: _with_rotation_begun(view, state))
             await executor.replace_pki(await context.certs.add_successors(pki, certificate_policy(view)))
         elif action.type is CONTINUE:
-            await executor.update_state(lambda state: _continued(view, state))
+            await executor.update_state(lambda state: _with_request_added(view, state))
         elif action.type is RETIRE:
             await executor.update_state(lambda state: replace(state, rotation=replace(state.rotation, running=False)))
             await executor.replace_pki(without_former(pki))
         elif action.type is RENEW:
-            host, new = view.hosts[action.host], certificates(pki.ca)[1]
-            await renew_kubelet(context, view, host, step=KUBELET_TRUST_JOB, identity=successor_digest(pki), ca=new)
+            host = view.hosts[action.host]
+            new_ca = certificates(pki.ca)[1]
+            await renew_kubelet(context, view, host, step=KUBELET_TRUST_JOB, identity=successor_digest(pki), ca=new_ca)
         else:
-            op = TrustAuthorities(authority_files(pki), in_use(pki.ca)[0])
-            await executor.run(
-                action.host, Job(TRUST_JOB, digest(in_use(pki.ca)[0]), op, timeout=RESTART_TIMEOUT), reason=Reason.CERTIFICATE_FAILED
-            )
+            ca = in_use(pki.ca)[0]
+            job = Job(TRUST_JOB, digest(ca), TrustAuthorities(authority_files(pki), ca), timeout=RESTART_TIMEOUT)
+            await executor.run(action.host, job, reason=Reason.CERTIFICATE_FAILED)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Which certificates and CAs the control-plane hosts lack can be told only now."""
-        return (action.host,) if action.host else [h.name for h in view().control_plane]
+        """Return the action's host, or all control-plane hosts after a change of the stored CAs.
+
+        Which certificates and CAs they lack can be told only then.
+        """
+        if action.host:
+            return (action.host,)
+        return [host.name for host in view().control_plane]
 
 
-def _reason_not_to_change(view: ClusterView, host: HostView) -> str:
-    """What the change of a control-plane host waits for. Certificates that are only due are renewed afterwards."""
+def _is_under_way(view: ClusterView, pki: PKI) -> bool:
+    """Return whether a rotation has begun, and not every control-plane host has changed to the new CAs yet."""
+    return view.state.rotation.running or rotating(pki) or bool(hosts_with_old_authorities(view))
+
+
+def _join_or_removal(view: ClusterView) -> Wait | None:
+    """Return the wait for the first host that leaves or may be joining, or None if there is no such host."""
+    if view.leaving:
+        return waits.removal(view.leaving[0].name)
+    for host in view.desired:
+        if may_be_joining(view, host):
+            return waits.join(host)
+    return None
+
+
+def _unrenewed_control_plane_host(view: ClusterView) -> str | None:
+    """Return the name of the first control-plane host that may still use certificates of the former CAs, or None."""
+    for host in view.control_plane:
+        if not view.joined(host):
+            continue
+        if host.facts is None or host.missing_certificates or pending_restart_digest(host):
+            return host.name
+    return None
+
+
+def _first_unready_node(view: ClusterView) -> str | None:
+    """Return the name of the first joined host outside maintenance whose Node is not Ready, or None."""
+    for host in view.desired:
+        if not view.joined(host) or host.maintenance:
+            continue
+        node = view.node(host)
+        if node is None or not node.ready:
+            return host.name
+    return None
+
+
+def _change_waits_for(view: ClusterView, host: HostView) -> str | None:
+    """Return what the change of a control-plane host to the new CAs waits for, apart from its turn.
+
+    It does not wait for certificates that are only due. They are renewed afterwards.
+    """
     if host.maintenance:
         return END_OF_MAINTENANCE
-    if kubelet := next((h.name for h in view.desired if kubelet_fell_back(view, h) and not view.failing(h)), ""):
-        return waits.for_step(f"the kubelet's certificates on {kubelet}", "kubelet-certificates", kubelet)
+    for other in view.desired:
+        if kubelet_fell_back(view, other) and not view.failing(other):
+            return waits.for_step(f"the kubelet's certificates on {other.name}", "kubelet-certificates", other.name)
     if expires_soon(view, host):
         return reason_not_to_disrupt(view, host, TRUST.stops, urgent=True)
     if updating := view.updates.updating_control_plane:
@@ -186,7 +254,8 @@ def _reason_not_to_change(view: ClusterView, host: HostView) -> str:
     return reason_not_to_disrupt(view, host, TRUST.stops)
 
 
-def _begun(view: ClusterView, state: StateRecord) -> StateRecord:
+def _with_rotation_begun(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the state record with a running rotation that serves the request."""
     request = requested(view, ROTATE_AUTHORITIES_ANNOTATION)
     if not request:  # it was recorded before a crash
         return state
@@ -196,8 +265,12 @@ def _begun(view: ClusterView, state: StateRecord) -> StateRecord:
     return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=record)
 
 
-def _continued(view: ClusterView, state: StateRecord) -> StateRecord:
-    """The replacement on record serves the request, and ends the former CAs if the request asks for that."""
+def _with_request_added(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the state record in which the running rotation also serves the new request.
+
+    The rotation then removes the former CAs if the request asks for that.
+    """
     request = view.annotations[ROTATE_AUTHORITIES_ANNOTATION]
     retire = state.rotation.retire or view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == request
-    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=replace(state.rotation, retire=retire))
+    rotation = replace(state.rotation, retire=retire)
+    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=rotation)

@@ -1,7 +1,8 @@
 """Keep CoreDNS on two hosts.
 
-kubeadm's Deployment only prefers different Nodes, so both pods go to the first one that is Ready. A rule that requires them would leave a pod
-pending on a single host, and kubeadm would remove it with each upgrade. So the Deployment stays as it is, and one pod is evicted.
+kubeadm's Deployment only prefers different Nodes, so both pods go to the first one that is Ready. A rule that requires
+them would leave a pod pending on a single host, and kubeadm would remove it with each upgrade. So the Deployment stays
+as it is, and one pod is evicted.
 """
 
 from __future__ import annotations
@@ -19,7 +20,10 @@ TOLERATED = (*CONTROL_PLANE_TAINTS, "CriticalAddonsOnly")
 
 
 class SpreadDns(Phase):
-    """A move that the scheduler or a disruption budget has refused is tried again only with more Nodes."""
+    """The phase that evicts one pod of CoreDNS when all of them share a Node.
+
+    A move that the scheduler or a disruption budget has refused is tried again only with more Nodes.
+    """
 
     name = "spread-dns"
     title = "spreading CoreDNS"
@@ -27,26 +31,32 @@ class SpreadDns(Phase):
     needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Plans one move if all pods share a Node and another could take one. A Node that is being drained loses them anyway."""
+        """Plan one move if all pods share a Node and another Node could take one."""
         crowded = view.cluster.crowded_dns
         if crowded is None or not view.redundant or not etcd_state(view).healthy:
             return PhasePlan()
         node = view.cluster.nodes.get(crowded.node)
-        if node is None or node.unschedulable or _other_nodes(view, crowded.node) <= crowded.tried_with:
+        if node is None or node.unschedulable:  # a Node that is being drained loses them anyway
+            return PhasePlan()
+        if _count_other_nodes(view, crowded.node) <= crowded.tried_with:
             return PhasePlan()
         return PhasePlan((Action(self.name, MOVE, why=f"all of them run on {node.name}"),))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Evicts the pod."""
+        """Evict one of the pods, so that the scheduler places it on another Node."""
         crowded = view.cluster.crowded_dns
         assert crowded is not None
-        await context.executor.workload.move_dns_pod(crowded, _other_nodes(view, crowded.node))
+        await context.executor.workload.move_dns_pod(crowded, _count_other_nodes(view, crowded.node))
 
 
-def _other_nodes(view: ClusterView, crowded: str) -> int:
-    nodes = (view.node(h) for h in view.desired if h.name != crowded and not h.maintenance)
-    return sum(node is not None and _takes_dns(node) for node in nodes)
+def _count_other_nodes(view: ClusterView, crowded: str) -> int:
+    """Return the number of Nodes, besides the crowded one, that could run a pod of CoreDNS."""
+    others = (host for host in view.desired if host.name != crowded and not host.maintenance)
+    return sum(_can_run_dns(view.node(host)) for host in others)
 
 
-def _takes_dns(node: NodeFacts) -> bool:
-    return node.ready and not node.unschedulable and all(key in TOLERATED for key, _, _ in node.taints)
+def _can_run_dns(node: NodeFacts | None) -> bool:
+    """Return whether the Node exists, and the scheduler could place a pod of CoreDNS there."""
+    if node is None or not node.ready or node.unschedulable:
+        return False
+    return all(key in TOLERATED for key, _, _ in node.taints)

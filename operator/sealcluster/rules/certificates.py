@@ -1,4 +1,4 @@
-"""Which certificates and certificate authorities the control-plane hosts must have."""
+"""Decides which certificates and certificate authorities (CAs) the hosts must have."""
 
 from __future__ import annotations
 
@@ -29,36 +29,45 @@ RESTART_CONTROLLERS_JOB = "restart-controllers"
 KUBELET_TRUST_JOB = "kubelet-certificates"
 """Journal step: the change of a kubelet to the new CA during a rotation."""
 API_SERVER_JOB = "restart-api-server"
+"""Journal step: the restart of an API server before the certificate in its memory expires."""
 RESTART_TIMEOUT = 400.0
-"""Seconds. After several restarts in a short time, kubelet waits for up to 5 minutes before the next one."""
+"""Seconds that a restart may take.
+
+After several restarts in a short time, kubelet waits for up to 5 minutes before the next one.
+"""
 
 PKI_DIRECTORY = "/etc/kubernetes/pki"
 
 
 def authority_files(pki: PKI) -> tuple[File, ...]:
-    """The CAs in use and the service-account keys, where kubeadm expects them on a control-plane host, and the CAs' successors."""
-    pairs = (("ca", in_use(pki.ca)), ("etcd/ca", in_use(pki.etcd)), ("front-proxy-ca", in_use(pki.proxy)))
-    files = [f for name, (crt, key) in pairs for f in (_file(f"{name}.crt", crt, 0o644), _file(f"{name}.key", key))]
+    """Return the key files of a control-plane host: the CAs in use, their successors and the service-account keys.
+
+    The CAs in use and the service-account keys lie where kubeadm expects them.
+    """
+    files = []
+    for name, authority in (("ca", pki.ca), ("etcd/ca", pki.etcd), ("front-proxy-ca", pki.proxy)):
+        certificate, key = in_use(authority)
+        files += [_pki_file(f"{name}.crt", certificate, 0o644), _pki_file(f"{name}.key", key)]
     files += [File(path, text.encode(), 0o600) for path, text in successor_files(pki).items()]
     public, private = pki.sa
-    return (*files, _file("sa.pub", public, 0o644), _file("sa.key", private))
+    return (*files, _pki_file("sa.pub", public, 0o644), _pki_file("sa.key", private))
 
 
-def _file(name: str, text: str, mode: int = 0o600) -> File:
+def _pki_file(name: str, text: str, mode: int = 0o600) -> File:
     return File(f"{PKI_DIRECTORY}/{name}", text.encode(), mode)
 
 
 def request_config(view: ClusterView, host: HostView) -> bytes:
-    """kubeadm's configuration for signing requests of this host."""
+    """Return the kubeadm configuration from which this host creates its certificate signing requests."""
     inputs = cluster_inputs(view)
-    installed = bool(view.images_for(host)) and host.done(ROOTFS_PARTS_JOB, view.updates.revision(host).parts)
-    if view.joined(host) and not installed:  # its kubeadm may be older than the images of the spec
+    has_desired_rootfs = bool(view.images_for(host)) and host.done(ROOTFS_PARTS_JOB, view.updates.revision(host).parts)
+    if view.joined(host) and not has_desired_rootfs:  # its kubeadm may be older than the images of the spec
         inputs = replace(inputs, kubernetes_version=view.version_of(host))
     return render_csr(inputs, node_inputs(view, host)).encode()
 
 
 def parse_requests(output: str) -> dict[str, str]:
-    """Signing requests by name, from the output of `GenerateCSRs`."""
+    """Parse the output of `GenerateCSRs` into certificate signing requests by name."""
     requests: dict[str, list[str]] = {}
     current: list[str] | None = None
     for line in output.splitlines():
@@ -69,78 +78,110 @@ def parse_requests(output: str) -> dict[str, str]:
     return {name: "\n".join(lines) + "\n" for name, lines in requests.items()}
 
 
-def restart_digest(host: HostView) -> str:
-    """Identity of installed certificates that the host's controllers have not loaded yet; empty if there are none. The installation may have been
-    interrupted after it had written the files."""
-    installed = host.facts.journal.get(CONTROLLERS_JOB) if host.facts is not None else None
-    return installed.digest if installed is not None and not host.done(RESTART_CONTROLLERS_JOB, installed.digest) else ""
+def pending_restart_digest(host: HostView) -> str | None:
+    """Return the digest of installed certificates that the host's controllers have not loaded yet, or None.
+
+    An interrupted installation counts too, because it may have written the files.
+    """
+    if host.facts is None:
+        return None
+    installation = host.facts.journal.get(CONTROLLERS_JOB)
+    if installation is None or host.done(RESTART_CONTROLLERS_JOB, installation.digest):
+        return None
+    return installation.digest
 
 
 def hosts_with_old_authorities(view: ClusterView) -> tuple[HostView, ...]:
-    """Joined control-plane hosts that have other CAs than the cluster's, because those were replaced."""
-    if view.pki is None or not _replacements(view.pki):
+    """Return the reachable, joined control-plane hosts that still use CAs which the cluster has replaced."""
+    if view.pki is None or not _new_authority_digests(view.pki):
         return ()
-    return tuple(h for h in view.control_plane if h.facts is not None and view.joined(h) and not _trusts(h, view.pki))
+    observed = [host for host in view.control_plane if host.facts is not None and view.joined(host)]
+    return tuple(host for host in observed if not _uses_current_authorities(host, view.pki))
 
 
 def retiring(view: ClusterView) -> bool:
-    """True from a person's word that the former CAs may end until they are dropped."""
+    """Return whether a person has approved the removal of the former CAs, and these are still stored."""
+    if view.pki is None:
+        return False
     rotation = view.state.rotation
-    asked = not rotation.running or rotation.retire or view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == rotation.request
-    return view.pki is not None and asked and rotating(view.pki)
+    annotated = view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == rotation.request
+    removal_began = not rotation.running  # the record changes before the stored CAs do
+    approved = removal_began or rotation.retire or annotated
+    return approved and rotating(view.pki)
 
 
 def closed_to_joins(view: ClusterView) -> bool:
-    """True while no host may join because the former CAs end: its kubelet could get a certificate of one of them. But hosts that leave need them too,
-    and may themselves wait for others to join, so these joins come first."""
+    """Return whether joins must wait until the former CAs are removed.
+
+    The kubelet of a joining host could get a certificate from one of them. But the removal waits for leaving hosts,
+    which may themselves wait for others to join. So joins stay open while a host leaves, unless the removal runs.
+    """
     if not retiring(view):
         return False
-    return not view.leaving or any(action.phase == REPLACE_AUTHORITIES and not action.host for action in view.running.values())
+    if not view.leaving:
+        return True
+    return any(action.phase == REPLACE_AUTHORITIES and not action.host for action in view.running.values())
 
 
-def _trusts(host: HostView, pki: PKI) -> bool:
-    """True if the host has the CAs in use, and its control plane has restarted since a change."""
-    wanted = _replacements(pki)
+def _uses_current_authorities(host: HostView, pki: PKI) -> bool:
+    """Return whether the host has the CAs in use, and its control plane has restarted since it got them."""
+    wanted = _new_authority_digests(pki)
     if host.facts is None or not wanted:
         return True
-    change, files = host.facts.journal.get(TRUST_JOB), host.facts.files
-    return (change is None or change.state == "done") and all(path not in files or files[path].actual == wanted[path] for path in wanted)
+    change = host.facts.journal.get(TRUST_JOB)
+    if change is not None and change.state != "done":
+        return False
+    files = host.facts.files
+    return all(files[path].actual == wanted[path] for path in wanted if path in files)
 
 
 @lru_cache(maxsize=8)
-def _replacements(pki: PKI) -> Mapping[str, str]:
-    """Digests of the CAs in use, by path, if they have replaced others. Cached, because thousands of workers that wait to join ask for them."""
+def _new_authority_digests(pki: PKI) -> Mapping[str, str]:
+    """Return the digests of the CAs in use by path, if they have replaced others. Otherwise the mapping is empty.
+
+    The result is cached, because thousands of workers that wait to join ask for it.
+    """
     if not replaced(pki) or rotating(pki):
         return {}
     return {file.path: digest_of(file) for file in authority_files(pki) if file.path in AUTHORITY_PATHS}
 
 
 def certificates_ready(view: ClusterView, host: HostView) -> bool:
-    """True if the control-plane host has all its certificates, and the CAs in use."""
-    return view.pki is not None and not host.missing_certificates and _trusts(host, view.pki)
+    """Return whether the control-plane host has all its certificates, and the CAs in use."""
+    return view.pki is not None and not host.missing_certificates and _uses_current_authorities(host, view.pki)
 
 
 def expires_soon(view: ClusterView, host: HostView) -> bool:
-    """True once half of the time between the planned renewal of the host's certificates and their end has passed."""
-    ends = host.soonest_expiry
-    return ends is not None and bool(host.renewals) and is_due(view, (min(host.renewals.values()) + ends) / 2)
+    """Return whether the host's certificates are at least halfway from their planned renewal to their expiry."""
+    expiry = host.soonest_expiry
+    if expiry is None or not host.renewals:
+        return False
+    first_renewal = min(host.renewals.values())
+    return is_due(view, (first_renewal + expiry) / 2)
 
 
 def kubelet_expired(view: ClusterView, host: HostView) -> bool:
-    """True if the client certificate of a joined host's kubelet has expired. It cannot ask for a new one then."""
+    """Return whether the client certificate of a joined host's kubelet has expired.
+
+    The kubelet cannot request a new one then.
+    """
     return host.facts is not None and view.joined(host) and is_due(view, host.kubelet_expiry)
 
 
 def successor_digest(pki: PKI) -> str:
-    """Identity of the new CA during a rotation."""
+    """Return the digest of the new CA's certificate during a rotation."""
     return digest(certificates(pki.ca)[1])
 
 
 def kubelet_fell_back(view: ClusterView, host: HostView) -> bool:
-    """True if a kubelet that had a certificate of the new CA has renewed it with the former one.
+    """Return whether a kubelet that had a certificate of the new CA has renewed it with the former CA.
 
     The cluster signs with the former CA until the control plane has changed, which may take months.
     """
-    if view.pki is None or host.facts is None or not host.kubelet_of_former_authority or not view.joined(host):
+    if view.pki is None or host.facts is None:
         return False
-    return not rotating(view.pki) or host.done(KUBELET_TRUST_JOB, successor_digest(view.pki))
+    if not host.kubelet_of_former_authority or not view.joined(host):
+        return False
+    if rotating(view.pki):
+        return host.done(KUBELET_TRUST_JOB, successor_digest(view.pki))
+    return True

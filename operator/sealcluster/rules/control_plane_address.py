@@ -1,4 +1,4 @@
-"""The service that holds the control plane's own address: whether a host runs it, and the job that installs it."""
+"""Describes the service that holds the control plane's own address: its job, and whether a host runs it."""
 
 from __future__ import annotations
 
@@ -12,24 +12,30 @@ ADDRESS_JOB = "control-plane-address"
 
 
 def address_job(view: ClusterView) -> Job:
-    """Installs this release's service, or removes it if the spec has no address."""
+    """Return the job that installs the service, or that removes it if the spec has no address."""
     endpoint = view.spec.endpoint
-    op = HoldAddress(str(endpoint.address), int(endpoint.port), unused=not is_ours(view)) if endpoint.address else HoldAddress()
-    return Job(ADDRESS_JOB, _identity(view), op, timeout=60)
+    op = HoldAddress()  # without an address, it removes the service
+    if endpoint.address:
+        op = HoldAddress(str(endpoint.address), int(endpoint.port), unused=not address_is_ours(view))
+    return Job(ADDRESS_JOB, _address_digest(view), op, timeout=60)
 
 
-def _identity(view: ClusterView) -> str:
+def _address_digest(view: ClusterView) -> str:
+    """Return the digest of the address and the port, with which the journal records the job."""
     return digest(view.spec.endpoint.address or "", view.spec.endpoint.port)
 
 
-def is_ours(view: ClusterView) -> bool:
-    """True if a host of this cluster may have the address already."""
-    return any(h.done(ADDRESS_JOB, _identity(view)) for h in view.joined_control_plane)
+def address_is_ours(view: ClusterView) -> bool:
+    """Return whether a host of this cluster has installed the service, and so may hold the address already."""
+    return any(h.done(ADDRESS_JOB, _address_digest(view)) for h in view.joined_control_plane)
 
 
 def service_runs(view: ClusterView, host: HostView) -> bool:
-    """True if the service runs on the host as we installed it."""
+    """Return whether the service is active on the host, with the spec's address and unchanged files."""
     facts = host.facts
-    if facts is None or not facts.done(ADDRESS_JOB, _identity(view)) or facts.units.get(ADDRESS_UNIT) != "active":
+    if facts is None or not facts.done(ADDRESS_JOB, _address_digest(view)):
         return False
-    return all(path in facts.files and facts.files[path].actual == facts.files[path].recorded for path in ADDRESS_FILES)
+    if facts.units.get(ADDRESS_UNIT) != "active":
+        return False
+    files = facts.files
+    return all(path in files and files[path].actual == files[path].recorded for path in ADDRESS_FILES)

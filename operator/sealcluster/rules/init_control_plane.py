@@ -1,4 +1,4 @@
-"""The attempts of `kubeadm init`, and the files that every API server needs."""
+"""Identifies the attempts of `kubeadm init`, and lists the files that every API server needs."""
 
 from __future__ import annotations
 
@@ -13,19 +13,32 @@ from sealcluster.rules.kubeadm_inputs import AUDIT_POLICY
 
 
 def static_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    """Files that the API server mounts. Without them, it does not start."""
+    """Return the audit policy and the encryption configuration, which the API server mounts and needs to start."""
+    files = []
+    policy = _audit_policy(view, host)
+    if policy:
+        files.append(File(AUDIT_POLICY_PATH, policy.encode(), 0o600))
+    return (*files, *encryption_files(view))
+
+
+def _audit_policy(view: ClusterView, host: HostView) -> str | None:
+    """Return the audit policy of the rootfs image, else the default one in a hardened cluster, else None."""
     rootfs = view.rootfs if host.foreign else view.rootfs_for(host)
-    policy = rootfs.small_files.get(AUDIT_POLICY) if rootfs else None
-    policy = policy or (DEFAULT_AUDIT_POLICY if view.state.hardened else None)
-    audit = (File(AUDIT_POLICY_PATH, policy.encode(), 0o600),) if policy else ()
-    return (*audit, *encryption_files(view))
+    if rootfs is not None and rootfs.small_files.get(AUDIT_POLICY):
+        return rootfs.small_files[AUDIT_POLICY]
+    return DEFAULT_AUDIT_POLICY if view.state.hardened else None
 
 
 def init_digest(cluster_id: str, attempt: int) -> str:
-    """Identity of one attempt."""
+    """Return the digest with which the journal records this attempt of `kubeadm init`."""
     return digest(cluster_id, INIT_JOB, attempt)
 
 
 def rootfs_digests(view: ClusterView) -> dict[str, str]:
-    """Digests of the rootfs image, by architecture."""
-    return {arch: image.digest for arch, images in view.images.items() for image in images if image.type == "rootfs"}
+    """Return the digest of the rootfs image for each architecture."""
+    digests = {}
+    for arch, images in view.images.items():
+        for image in images:
+            if image.type == "rootfs":
+                digests[arch] = image.digest
+    return digests

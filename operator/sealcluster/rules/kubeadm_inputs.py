@@ -1,4 +1,4 @@
-"""Inputs for the kubeadm configuration and for certificates, from the view. Pure."""
+"""Derives the inputs for the kubeadm configuration and for certificates from the view."""
 
 from __future__ import annotations
 
@@ -22,15 +22,16 @@ AUDIT_POLICY = "statics/audit-policy.yml"
 
 
 def cluster_inputs(view: ClusterView) -> ClusterInputs:
-    """Values of the kubeadm configuration that all hosts share."""
+    """Return the values of the kubeadm configuration that all hosts share."""
     spec = view.spec
     minor = kubernetes_minor(view.version)
-    facts = [h.facts for h in view.desired if h.facts is not None]
-    mode, _ = choose_proxy_mode(str(spec.network.proxy_mode), minor, has_ipvs=bool(facts) and all(f.ipvs for f in facts))
-    first = view.control_plane[0] if view.control_plane else None
-    env: Mapping[str, str] = host_env(view, first) if first else {}
-    rootfs = view.rootfs
-    image_text = rootfs.small_files.get(KUBEADM_FILE, "") if rootfs else ""
+    observed = [host.facts for host in view.desired if host.facts is not None]
+    all_have_ipvs = bool(observed) and all(facts.ipvs for facts in observed)
+    mode, _ = choose_proxy_mode(str(spec.network.proxy_mode), minor, has_ipvs=all_have_ipvs)
+    env: Mapping[str, str] = host_env(view, view.control_plane[0]) if view.control_plane else {}
+    extra_sans = [str(name) for name in spec.certificates.extra_sans]
+    if spec.endpoint.address:
+        extra_sans.append(str(spec.endpoint.address))
     user = spec.kubeadm
     return ClusterInputs(
         kubernetes_version=view.version,
@@ -42,7 +43,7 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
         service_subnet=",".join(spec.network.service_subnets),
         dns_domain=str(spec.network.dns_domain),
         proxy_mode=mode,
-        extra_sans=tuple(map(str, (*spec.certificates.extra_sans, *filter(None, [spec.endpoint.address])))),
+        extra_sans=tuple(extra_sans),
         validity=duration(spec.certificates.validity),
         ca_validity=duration(spec.certificates.ca_validity),
         single_node=len(view.desired) == 1,
@@ -50,9 +51,7 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
         audit=view.state.hardened or image_has_audit_policy(view),
         hardened=view.state.hardened,
         api_server_files={flag: file.path for flag, file in view.updates.api_server_files.items()},
-        image_documents=parse_documents(image_text, f"{rootfs.name if rootfs else ''}:{KUBEADM_FILE}")
-        if image_text
-        else KubeadmDocuments(),
+        image_documents=_image_documents(view),
         user_documents=KubeadmDocuments(
             cluster=dict(user.cluster),
             init=dict(user.init),
@@ -63,48 +62,62 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
     )
 
 
+def _image_documents(view: ClusterView) -> KubeadmDocuments:
+    """Parse the kubeadm documents of the rootfs image. They are empty if the image has none or is not resolved yet."""
+    rootfs = view.rootfs
+    if rootfs is None or not rootfs.small_files.get(KUBEADM_FILE):
+        return KubeadmDocuments()
+    return parse_documents(rootfs.small_files[KUBEADM_FILE], f"{rootfs.name}:{KUBEADM_FILE}")
+
+
 def api_server_files(view: ClusterView) -> tuple[File, ...]:
     """Return the files of `spec.apiServer`, which the configuration from `cluster_inputs` names."""
     return tuple(view.updates.api_server_files.values())
 
 
 def image_has_audit_policy(view: ClusterView) -> bool:
-    """True if the rootfs image brings a policy for the audit log."""
+    """Return whether the rootfs image contains an audit policy."""
     return view.rootfs is not None and AUDIT_POLICY in view.rootfs.small_files
 
 
 def node_inputs(view: ClusterView, host: HostView) -> NodeInputs:
-    """Values of the kubeadm configuration of one host."""
+    """Return the values of the kubeadm configuration that belong to one host."""
     env = host_env(view, host)
     taints: tuple[Taint, ...] | None = ()
     if host.spec is not None and host.spec.taints is not None:
-        taints = tuple(Taint(t.key, str(t.effect), t.value) for t in host.spec.taints) or None
+        taints = tuple(Taint(taint.key, str(taint.effect), taint.value) for taint in host.spec.taints)
+        if not taints:  # an empty list in the spec means no taints at all, not even those of the role
+            taints = None
     return NodeInputs(
         name=host.name,
         address=host.node_ip,
-        cri_socket=_socket(env.get("SEALOS_SYS_CRI_ENDPOINT", "")),
+        cri_socket=_cri_socket_url(env.get("SEALOS_SYS_CRI_ENDPOINT", "")),
         taints=taints,
         ipv6=host.node_ipv6 if view.spec.network.dual_stack else "",
     )
 
 
 def patches(view: ClusterView, host: HostView) -> str:
-    """Directory with the user's kubeadm patches on a joined host, from the kind of document that made it a node."""
+    """Return the directory with the user's kubeadm patches on a joined host.
+
+    The host that ran `kubeadm init` has it from the InitConfiguration, all others from the JoinConfiguration.
+    """
     return patches_directory(cluster_inputs(view), init=not host.done(JOIN_JOB))
 
 
-def _socket(value: str) -> str:
-    """URL of the container runtime's socket. Images give a path, a URL or nothing."""
+def _cri_socket_url(value: str) -> str:
+    """Return the URL of the container runtime's socket. Images give a path, a URL or nothing."""
     if not value:
         return "unix:///run/containerd/containerd.sock"
     return value if "://" in value else f"unix://{value}"
 
 
 def certificate_policy(view: ClusterView) -> CertificatePolicy:
-    """Values that all leaf certificates share."""
+    """Return the values that all leaf certificates share."""
     spec = view.spec
     return CertificatePolicy(
-        # Not the spec's version: the group of administrators from v1.29 on has no rights until kubeadm of that version has bound it.
+        # This is not the spec's version, because the group of administrators from v1.29 on has no rights until
+        # kubeadm of that version has bound it.
         version=view.running_version,
         service_subnet=str(spec.network.service_subnet),
         dns_domain=str(spec.network.dns_domain),
@@ -115,40 +128,50 @@ def certificate_policy(view: ClusterView) -> CertificatePolicy:
 
 
 def node_identity(view: ClusterView, host: HostView) -> NodeIdentity:
-    """Names in the certificates of a control-plane host. They do not include other hosts, so a new host does not change the certificates of the others."""
+    """Return the names that the certificates of a control-plane host must contain.
+
+    They do not include other hosts, so a new host does not change the certificates of the others.
+    """
     names = certificate_names(cluster_inputs(view))
     moving = addresses_of_move(view, host)
     sans = tuple(dict.fromkeys((*names.api_server, host.node_ip, host.api_address, *moving)))
-    initializes = not view.initialized and view.init_host is not None and view.init_host.name == host.name
-    new = _before_kubeadm(view, host, INIT_JOB if initializes else JOIN_JOB)
+    runs_init = not view.initialized and view.init_host is not None and view.init_host.name == host.name
+    is_new = _before_kubeadm(view, host, INIT_JOB if runs_init else JOIN_JOB)
+    needs_super_admin = runs_init and is_new
+    has_super_admin = host.facts is not None and "super-admin.conf" in host.facts.certificates
     return NodeIdentity(
         host.name,
         host.node_ip,
         sans,
         (*names.etcd_server, *moving),
         (*names.etcd_peer, *moving),
-        new=new,
-        super_admin=(initializes and new) or (host.facts is not None and "super-admin.conf" in host.facts.certificates),
+        new=is_new,
+        super_admin=needs_super_admin or has_super_admin,
     )
 
 
 def with_present_names(view: ClusterView, host: HostView, names: Callable[[str], tuple[str, ...]]) -> NodeIdentity:
-    """Return the identity for new certificates. In a cluster of another tool, nobody knows who uses the names that they have now.
+    """Return the identity for the host's new certificates. In an adopted cluster, it keeps their present names too.
 
-    `names` reads those of a certificate.
+    Nobody knows which clients use the names that another tool has put there. `names` reads those of a certificate.
     """
     node = node_identity(view, host)
     if not view.state.adopted or host.facts is None:
         return node
-    api, server, peer = (names(host.facts.certificates.get(name, "")) for name in ("apiserver", "etcd/server", "etcd/peer"))
+    present = host.facts.certificates
     return replace(
-        node, sans=(*node.sans, *api), etcd_server_sans=(*node.etcd_server_sans, *server), etcd_peer_sans=(*node.etcd_peer_sans, *peer)
+        node,
+        sans=(*node.sans, *names(present.get("apiserver", ""))),
+        etcd_server_sans=(*node.etcd_server_sans, *names(present.get("etcd/server", ""))),
+        etcd_peer_sans=(*node.etcd_peer_sans, *names(present.get("etcd/peer", ""))),
     )
 
 
 def _before_kubeadm(view: ClusterView, host: HostView, step: str) -> bool:
-    """True until this step, `kubeadm init` or `join`, has begun on the host, and again after its reset."""
+    """Return whether this step, `kubeadm init` or `kubeadm join`, has not begun on the host or has been reset."""
     if view.joined(host):
         return False
     facts = host.facts
-    return facts is None or step not in facts.journal or (facts.done(RESET_JOB) and facts.after(RESET_JOB, step))
+    if facts is None or step not in facts.journal:
+        return True
+    return facts.done(RESET_JOB) and facts.after(RESET_JOB, step)

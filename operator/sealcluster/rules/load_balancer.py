@@ -1,4 +1,4 @@
-"""Which load balancer a worker runs, its files, and whether it answers."""
+"""Decides which load balancer a worker runs and with which files, and tells whether it answers."""
 
 from __future__ import annotations
 
@@ -29,126 +29,187 @@ ANY_NODE = "203.0.113.254"
 """Placeholder for the worker's own address, from a range reserved for documentation."""
 
 
-# --- which load balancer --------------------------------------------------------------------------------------------------
-def _images(view: ClusterView, host: HostView) -> tuple[ImageInfo, ...]:
-    """The images that decide about the host's load balancer. A host that waits for its update keeps the one it has; if that is lost, it gets the
-    next one early."""
-    has_one = host.facts is not None and bool({LVSCARE_MANIFEST, HAPROXY_MANIFEST} & host.facts.pod_images.keys())
-    return view.images_for(host) or (() if has_one else view.desired_images(host))
+# --- which load balancer ----------------------------------------------------------------------------------------------
+def _deciding_images(view: ClusterView, host: HostView) -> tuple[ImageInfo, ...]:
+    """Return the cluster images that determine the host's load balancer. Without any, the host keeps what it has.
+
+    A host that waits for its update keeps its load balancer. If that is lost, it gets the one of the update early.
+    """
+    images = view.images_for(host)
+    if images:
+        return images
+    manifests = host.facts.pod_images if host.facts is not None else {}
+    has_balancer = LVSCARE_MANIFEST in manifests or HAPROXY_MANIFEST in manifests
+    return () if has_balancer else view.desired_images(host)
 
 
 def balancer(view: ClusterView, host: HostView) -> str:
-    """`Auto` means lvscare if the kernel has IPVS and an image provides lvscare, else haproxy. Without images it means what the host has."""
+    """Return the kind of load balancer that the worker must run: `LVSCARE`, `HAPROXY` or `EXTERNAL`.
+
+    `Auto` in the spec means lvscare if the kernel has IPVS and an image provides lvscare, else haproxy. Without images
+    it means what the host has.
+    """
     desired = str(view.spec.endpoint.load_balancer)
     if desired != "Auto":
         return desired
-    if host.facts is not None and not _images(view, host):
+    images = _deciding_images(view, host)
+    if host.facts is None:
+        return HAPROXY
+    if not images:
         return LVSCARE if LVSCARE_MANIFEST in host.facts.pod_images else HAPROXY
-    has_image = any("image" in i.labels for i in _images(view, host))
-    return LVSCARE if host.facts is not None and host.facts.ipvs and has_image else HAPROXY
+    provides_lvscare = any("image" in image.labels for image in images)
+    return LVSCARE if host.facts.ipvs and provides_lvscare else HAPROXY
 
 
 def balancer_known(view: ClusterView, host: HostView) -> bool:
-    """True if the images are resolved, or if the host's own static pod tells what its load balancer needs.
+    """Return whether the host's load balancer can be determined, from the images or from its own static pod.
 
-    A new operator must repair hosts while it cannot pull: the cluster's images may be in a registry that these hosts serve.
+    A new operator must repair hosts while it cannot pull: the cluster's images may be in a registry that these hosts
+    serve.
     """
     if host.facts is None:
         return False
-    return bool(_images(view, host)) or balancer(view, host) == EXTERNAL or balancer_manifest(view, host) in host.facts.pod_images
+    if _deciding_images(view, host) or balancer(view, host) == EXTERNAL:
+        return True
+    return balancer_manifest(view, host) in host.facts.pod_images
 
 
 def balancer_manifest(view: ClusterView, host: HostView) -> str:
-    """File name of the load balancer's static pod."""
+    """Return the file name of the load balancer's static pod."""
     return LVSCARE_MANIFEST if balancer(view, host) == LVSCARE else HAPROXY_MANIFEST
 
 
 def balancer_target(view: ClusterView, host: HostView) -> tuple[str, int]:
-    """Address and port at which the worker's load balancer listens."""
+    """Return the address and the port at which the worker's load balancer listens."""
     port = int(view.spec.endpoint.port)
-    return (str(view.spec.endpoint.vip), port) if balancer(view, host) != HAPROXY else ("127.0.0.1", port)
+    if balancer(view, host) == HAPROXY:
+        return "127.0.0.1", port
+    return str(view.spec.endpoint.vip), port
 
 
 def balancer_targets(spec: SealClusterSpec) -> tuple[tuple[str, int, str], ...]:
-    """Address, port and manifest of each kind of load balancer, as `FactsQuery.balancers` needs them."""
+    """Return the address, port and manifest of each kind of load balancer, for `FactsQuery.balancers`."""
     port = int(spec.endpoint.port)
     return (("127.0.0.1", port, HAPROXY_MANIFEST), (str(spec.endpoint.vip), port, LVSCARE_MANIFEST))
 
 
 def balancer_answers(view: ClusterView, host: HostView) -> bool:
-    """True if the worker reached the API through its own load balancer at the last observation."""
+    """Return whether the worker reached the API through its own load balancer at the last observation."""
     if host.facts is None:
         return False
-    return balancer_manifest(view, host) in host.facts.manifests and balancer_target(view, host) in host.facts.answers
+    has_manifest = balancer_manifest(view, host) in host.facts.manifests
+    return has_manifest and balancer_target(view, host) in host.facts.answers
 
 
 def balancer_image(view: ClusterView, host: HostView) -> str:
-    """Container image of the load balancer: the spec's, the one in an image's lvscare label, or haproxy from the cluster's registry.
+    """Return the container image of the worker's load balancer.
 
-    Without images, it is the one that the host uses (see `balancer_known`).
+    The spec's comes first. Without cluster images, it is the one that the host uses (see `balancer_known`).
     """
     if view.spec.endpoint.load_balancer_image:
         return str(view.spec.endpoint.load_balancer_image)
-    if host.facts is not None and not _images(view, host):
+    images = _deciding_images(view, host)
+    if host.facts is not None and not images:
         return host.facts.pod_images[balancer_manifest(view, host)]
     if balancer(view, host) == LVSCARE:
-        labelled = [i.labels["image"] for i in _images(view, host) if "image" in i.labels]
-        if not labelled:
-            raise TerminalError(
-                "choosing the workers' load balancer: spec.endpoint.loadBalancer is lvscare, but no cluster image has the label image",
-                reason=Reason.INVALID_SPEC,
-                remedy="set spec.endpoint.loadBalancerImage, or spec.endpoint.loadBalancer: Auto",
-            )
-        return expand(labelled[-1], host_env(view, host))
-    registry = f"{view.spec.registry.domain}:{view.spec.registry.port}"
-    tags = [f"{name}:{tag}" for i in _images(view, host) for name, tag in sorted(i.registry.tags()) if name.split("/")[-1] == "haproxy"]
-    return f"{registry}/{tags[-1] if tags else 'haproxy:latest'}"
+        return expand(_lvscare_image(images), host_env(view, host))
+    return f"{view.spec.registry.domain}:{view.spec.registry.port}/{_haproxy_image(images)}"
 
 
-# --- its files ------------------------------------------------------------------------------------------------------------
+def _lvscare_image(images: tuple[ImageInfo, ...]) -> str:
+    """Return the label `image`, which names lvscare's container image, of the last cluster image that has it."""
+    labels = [image.labels["image"] for image in images if "image" in image.labels]
+    if not labels:
+        raise TerminalError(
+            "choosing the workers' load balancer: spec.endpoint.loadBalancer is lvscare, but no cluster image has the label image",
+            reason=Reason.INVALID_SPEC,
+            remedy="set spec.endpoint.loadBalancerImage, or spec.endpoint.loadBalancer: Auto",
+        )
+    return labels[-1]
+
+
+def _haproxy_image(images: tuple[ImageInfo, ...]) -> str:
+    """Return the name and tag of the last haproxy that these cluster images bring to the cluster's registry."""
+    reference = "haproxy:latest"
+    for image in images:
+        for name, tag in sorted(image.registry.tags()):
+            if name.split("/")[-1] == "haproxy":
+                reference = f"{name}:{tag}"
+    return reference
+
+
+# --- its files --------------------------------------------------------------------------------------------------------
 def balancer_written(view: ClusterView, host: HostView) -> bool:
-    """True if the worker's load balancer files match today's control plane."""
+    """Return whether the files of the worker's load balancer match the current control plane."""
     assert host.facts is not None
-    if any(f"{MANIFESTS}/{m}" in host.facts.files for m in other_manifests(view, host)):
+    if any(f"{MANIFESTS}/{manifest}" in host.facts.files for manifest in other_manifests(view, host)):
         return False
+    is_updating = host.name in view.updates.updating
+    if _has_files(host.facts, balancer_files(view, host)):
+        return True
     # lvscare's pod of the first releases stays until its servers change or its host is updated.
-    forms = (True,) if host.name in view.updates.updating else (True, False)
-    return any(_written(host.facts, balancer_files(view, host, starts_clean=clean)) for clean in forms)
+    return not is_updating and _has_files(host.facts, balancer_files(view, host, starts_clean=False))
 
 
-def _written(facts: HostFacts, files: tuple[File, ...]) -> bool:
+def _has_files(facts: HostFacts, files: tuple[File, ...]) -> bool:
+    """Return whether the host has all these files with this content."""
     return all(file.path in facts.files and facts.files[file.path].actual == digest_of(file) for file in files)
 
 
 def other_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Static pods of the load balancers that the host must not run."""
+    """Return the file names of the load balancers' static pods that the host must not run."""
     return (HAPROXY_MANIFEST,) if balancer(view, host) == LVSCARE else (LVSCARE_MANIFEST,)
 
 
 def balancer_files(view: ClusterView, host: HostView, *, starts_clean: bool = True) -> tuple[File, ...]:
-    """The static pod and its configuration; none for an external load balancer."""
-    kind, port, vip = balancer(view, host), int(view.spec.endpoint.port), str(view.spec.endpoint.vip)
+    """Return the static pod of the worker's load balancer and its configuration. An external one has no files."""
+    kind = balancer(view, host)
     if kind == EXTERNAL:
         return ()
-    servers = tuple(f"{h.node_ip}:{port}" for h in balanced_hosts(view))
+    port = int(view.spec.endpoint.port)
+    vip = str(view.spec.endpoint.vip)
+    servers = tuple(f"{backend.node_ip}:{port}" for backend in balanced_hosts(view))
     node_ip = host.node_ip if kind == LVSCARE else ""
-    files = _files(kind, balancer_image(view, host), vip, port, servers, starts_clean)
-    return tuple(replace(f, content=f.content.replace(ANY_NODE.encode(), node_ip.encode())) for f in files)
+    files = _render_for_any_worker(kind, balancer_image(view, host), vip, port, servers, starts_clean)
+    return tuple(replace(file, content=file.content.replace(ANY_NODE.encode(), node_ip.encode())) for file in files)
 
 
 def balanced_hosts(view: ClusterView) -> list[HostView]:
-    """Control-plane hosts that serve, and those that will join. Load balancers check an API server's health before they use it.
+    """Return the backends of the load balancers: the control-plane hosts that serve, and those that will join.
 
-    So no load balancer restarts for each host that joins. A host that is not ours yet is never in the list: another cluster's API server
-    may answer there.
+    Load balancers check an API server's health before they use it, so none has to restart for each host that joins. A
+    host that is not claimed yet is never in the list: another cluster's API server may answer there.
     """
-    claimed = [h for h in view.control_plane if h.entry is not None and (h.facts is None or ours(view, h))]
-    return [*view.serving_control_plane, *(h for h in claimed if not view.joined(h))]
+    backends = list(view.serving_control_plane)
+    for host in view.control_plane:
+        if host.entry is None:
+            continue
+        is_claimed = host.facts is None or ours(view, host)
+        if is_claimed and not view.joined(host):
+            backends.append(host)
+    return backends
 
 
 @lru_cache(maxsize=1024)
-def _files(kind: str, image: str, vip: str, port: int, servers: tuple[str, ...], starts_clean: bool) -> tuple[File, ...]:
-    """Rendered once for all workers, of which there may be thousands: they differ only in their own address."""
+def _render_for_any_worker(
+    kind: str,
+    image: str,
+    vip: str,
+    port: int,
+    servers: tuple[str, ...],
+    starts_clean: bool,
+) -> tuple[File, ...]:
+    """Render the files of a load balancer, with `ANY_NODE` in place of the worker's address.
+
+    The result is cached, because there may be thousands of workers, and their files differ only in that address.
+    """
     if kind == LVSCARE:
-        return lvscare_files(image=image, vip=vip, port=port, api_servers=servers, node_ip=ANY_NODE, starts_clean=starts_clean)
+        return lvscare_files(
+            image=image,
+            vip=vip,
+            port=port,
+            api_servers=servers,
+            node_ip=ANY_NODE,
+            starts_clean=starts_clean,
+        )
     return haproxy_files(image=image, port=port, api_servers=servers)

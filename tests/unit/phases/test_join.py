@@ -46,4 +46,4 @@ def test_a_repeated_join_waits_for_the_bootstrap(phase, name, role):
 
 @pytest.mark.parametrize(("phase", "name", "role"), [(JoinControlPlane(), "m9", "control-plane"), (JoinWorkers(), "w9", "worker")])
 def test_a_running_join_is_resumed_whatever_is_missing(phase, name, role):
-    assert join_waits_for(phase, name, role, "running") == ""
+    assert join_waits_for(phase, name, role, "running") is None

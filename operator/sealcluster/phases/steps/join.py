@@ -1,4 +1,4 @@
-"""The part of a join that control-plane hosts and workers share: clean up after a failed attempt, then run `kubeadm join` as a journalled job."""
+"""The steps of a join that control-plane hosts and workers share: `kubeadm join`, and the reset after a failure."""
 
 from __future__ import annotations
 
@@ -28,35 +28,61 @@ LOCAL_API_SERVER_MINOR = 33
 
 
 async def join(context: Context, view: ClusterView, host: HostView) -> None:
-    """Create a token and run kubeadm with our configuration."""
+    """Create a bootstrap token, and run `kubeadm join` on the host as a journalled job."""
     leader = view.leader
     if leader is None or view.pki is None:
-        raise TransientError("joining: no API server answers", host=host.name, step=JOIN_JOB, reason=Reason.CONTROL_PLANE_UNHEALTHY)
+        raise TransientError(
+            "joining: no API server answers",
+            host=host.name,
+            step=JOIN_JOB,
+            reason=Reason.CONTROL_PLANE_UNHEALTHY,
+        )
     token = context.token()
     await context.executor.workload.ensure_token(token, TOKEN_TTL)
-    # A worker's kubelet keeps this name. /etc/hosts resolves it to the leader now, and to the worker's own load balancer later.
+    # A worker's kubelet keeps this name. /etc/hosts resolves it to the leader now, and later to the worker's own load
+    # balancer.
     address = leader.node_ip if host.is_control_plane else view.spec.endpoint.domain
     discovery = Discovery(f"{address}:{view.spec.endpoint.port}", in_use(view.pki.ca)[0], token)
+    job = Job(JOIN_JOB, _membership_digest(view, host), _join_operation(view, host, discovery), timeout=JOIN_TIMEOUT)
+    await context.executor.run(host.name, job, reason=Reason.KUBEADM_JOIN_FAILED)
+
+
+def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> KubeadmJoin:
+    """Return the operation that joins the host, with kubeadm's configuration and the files that its role needs."""
     inputs = cluster_inputs(view)
-    config = render_join(inputs, node_inputs(view, host), discovery, control_plane=host.is_control_plane).encode()
-    # kubelet starts static pods at once if they are there when it starts, otherwise up to 20 seconds later.
-    files = (*static_files(view, host), *api_server_files(view)) if host.is_control_plane else balancer_files(view, host)
-    role = "control-plane" if host.is_control_plane else "worker"
-    server = f"https://{host.node_ip}:{inputs.endpoint_port}" if host.is_control_plane and inputs.minor >= LOCAL_API_SERVER_MINOR else ""
-    # Until lvscare runs, packets to its address would leave the host.
-    own = host.node_ip if server else "127.0.0.1" if not host.is_control_plane and balancer(view, host) == HAPROXY else ""
-    own_api = own, inputs.endpoint_domain, inputs.endpoint_port
-    op = KubeadmJoin(config, role, files, render_discovery(discovery).encode(), server, view.state.hardened, own_api)
-    await context.executor.run(host.name, Job(JOIN_JOB, _digest(view, host), op, timeout=JOIN_TIMEOUT), reason=Reason.KUBEADM_JOIN_FAILED)
+    config = render_join(inputs, node_inputs(view, host), discovery, control_plane=host.is_control_plane)
+    kubelet_server = ""
+    local_api_address = ""
+    if host.is_control_plane:
+        role = "control-plane"
+        files = (*static_files(view, host), *api_server_files(view))
+        if inputs.minor >= LOCAL_API_SERVER_MINOR:
+            kubelet_server = f"https://{host.node_ip}:{inputs.endpoint_port}"
+            local_api_address = host.node_ip
+    else:
+        role = "worker"
+        # kubelet starts static pods at once if they are there when it starts, otherwise up to 20 seconds later.
+        files = balancer_files(view, host)
+        if balancer(view, host) == HAPROXY:  # until lvscare runs, packets to its address would leave the host
+            local_api_address = "127.0.0.1"
+    return KubeadmJoin(
+        config=config.encode(),
+        role=role,
+        files=files,
+        discovery=render_discovery(discovery).encode(),
+        server=kubelet_server,
+        hardened=view.state.hardened,
+        own_api=(local_api_address, inputs.endpoint_domain, inputs.endpoint_port),
+    )
 
 
 async def reset(context: Context, view: ClusterView, host: HostView) -> None:
     """Run `kubeadm reset` on a host whose join failed."""
     attempt = host.facts.attempts(JOIN_JOB) if host.facts else 0
-    job = Job(RESET_JOB, digest(_digest(view, host), attempt), KubeadmReset(), timeout=300)
+    job = Job(RESET_JOB, digest(_membership_digest(view, host), attempt), KubeadmReset(), timeout=300)
     await context.executor.run(host.name, job, reason=Reason.KUBEADM_JOIN_FAILED)
 
 
-def _digest(view: ClusterView, host: HostView) -> str:
-    """Identity of this host's membership in this cluster."""
+def _membership_digest(view: ClusterView, host: HostView) -> str:
+    """Return the digest of this host's membership in this cluster, with which the journal records its join."""
     return digest(view.state.cluster_id, JOIN_JOB, host.name, digest_role(host))

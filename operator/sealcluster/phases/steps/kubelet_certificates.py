@@ -15,12 +15,24 @@ from sealcluster.rules.kubeadm_inputs import certificate_policy
 REQUEST_JOB = "kubelet-requests"
 
 
-async def renew_kubelet(context: Context, view: ClusterView, host: HostView, *, step: str, identity: str, ca: str) -> None:
-    """The installation is journalled as `step`. The kubelet trusts `ca` from then on."""
+async def renew_kubelet(
+    context: Context,
+    view: ClusterView,
+    host: HostView,
+    *,
+    step: str,
+    identity: str,
+    ca: str,
+) -> None:
+    """Let the kubelet's host create signing requests, sign them, and install the certificates there.
+
+    The journal records the installation as `step`, with the digest `identity`. The kubelet trusts `ca` from then on.
+    """
     assert view.pki is not None
     request = RequestKubeletCertificates(paths.rootfs(view.name), request_config(view, host))
     job = Job(REQUEST_JOB, identity, request, timeout=120)
-    requests = parse_requests((await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)).output)
+    result = await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
+    requests = parse_requests(result.output)
     node = NodeIdentity(host.name, host.node_ip)
     signed = await context.certs.sign_kubelet(view.pki, node, certificate_policy(view), requests, context.clock.now())
     # Control-plane hosts have this file for their API server too. It changes there when a former authority is dropped.
