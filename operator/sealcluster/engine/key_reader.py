@@ -23,82 +23,107 @@ TIMEOUT = 15.0
 
 
 @dataclass(frozen=True, slots=True)
-class _Read:
+class _ReadAttempt:
     """One attempt to read a host's files."""
 
     digests: dict[str, str]
-    """What the host's facts said of them."""
+    """The digests that the host's facts reported for the files, by path."""
     observation: int
+    """The number of the host's last observation before the attempt."""
     files: keys_of_hosts.Files | None = field(repr=False)
-    """None if it failed."""
+    """The texts of the files, or None if the attempt failed."""
 
 
 class KeyReader:
-    """The keys of the control-plane hosts that answer. Those that have the records' files are never read."""
+    """A cache of the keys on the control-plane hosts that answer. Hosts that have the records' files are never read."""
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
-        self._read: dict[str, _Read] = {}
+        self._attempts: dict[str, _ReadAttempt] = {}
 
     async def read(self, view: ClusterView) -> bool:
-        """Read what is needed and not known. Returns True if a host was asked."""
-        differing = _differing(view)
-        self._read = {name: read for name, read in self._read.items() if read.digests == differing.get(name)}
-        due = [name for name in differing if self._due(name)]
+        """Read the key files that differ from the records and are not known yet. Return whether a host was asked."""
+        differing = _differing_digests(view)
+        # Forget what was read from a host whose files have changed since, or no longer differ.
+        self._attempts = {name: last for name, last in self._attempts.items() if last.digests == differing.get(name)}
+        due = [name for name in differing if self._is_due(name)]
         if due:
             await asyncio.gather(*(self._read_host(name, differing[name], view.state.cluster_id) for name in due))
         return bool(due)
 
-    def _due(self, name: str) -> bool:
-        read = self._read.get(name)
-        return read is None or (read.files is None and read.observation != self._observer.observations[name].finished)
+    def _is_due(self, name: str) -> bool:
+        """Return whether the host has not been read yet, or has been observed again since an attempt failed."""
+        attempt = self._attempts.get(name)
+        if attempt is None:
+            return True
+        return attempt.files is None and attempt.observation != self._observer.observations[name].finished
 
     async def _read_host(self, name: str, digests: dict[str, str], cluster_id: str) -> None:
-        observation, files = self._observer.observations[name].finished, None
+        """Read the key files of one host, and remember the attempt even if it fails."""
+        observation = self._observer.observations[name].finished
+        files = None
         try:
             async with asyncio.timeout(TIMEOUT):
                 files = await self._observer.port(name).read_files(KEY_FILES, cluster_id)
-        except (SealError, TimeoutError) as error:  # again after the host's next observation
+        except (SealError, TimeoutError) as error:  # it is tried again after the host's next observation
             log.warning("reading the keys on %s: %r", name, error)
-        self._read[name] = _Read(digests, observation, files)
+        self._attempts[name] = _ReadAttempt(digests, observation, files)
 
     def complete(self, view: ClusterView) -> bool:
-        """True if the keys of every host that differs are known."""
-        return all(name in self._read and self._read[name].files is not None for name in _differing(view))
+        """Return whether the keys of every host that differs from the records have been read."""
+        return all(self._files_of(name) is not None for name in _differing_digests(view))
 
     def unknown(self, view: ClusterView) -> dict[str, list[str]]:
-        """See `keys_of_hosts.unknown_keys`."""
-        if view.pki is None or not self._read:
+        """Return the paths of the files with keys that the records lack, by host."""
+        if view.pki is None or not self._attempts:
             return {}
         succeeds = self._observer.ports.certs.succeeds
-        return keys_of_hosts.unknown_keys(view.pki, self._files(view), succeeds, edited=not view.state.from_backup)
+        edited = not view.state.from_backup
+        return keys_of_hosts.unknown_keys(view.pki, self._files_by_host(view), succeeds, edited=edited)
 
     def imported(self, view: ClusterView) -> PKI | None:
-        """The PKI with the hosts' keys."""
+        """Return the records' PKI with the hosts' keys imported, or None if the records have no PKI."""
         if view.pki is None:
             return None
-        files = list(self._files(view).values())
+        files = list(self._files_by_host(view).values())
         return keys_of_hosts.with_keys_of_hosts(view.pki, files, self._observer.ports.certs.succeeds)
 
-    def _files(self, view: ClusterView) -> dict[str, keys_of_hosts.Files]:
-        """By host, the one with the newest generation first. Empty for hosts that have nothing but the records' keys."""
-        hosts = sorted(witnesses(view), key=_generation, reverse=True)
-        return {h.name: (self._read[h.name].files or {}) if h.name in self._read else {} for h in hosts}
+    def _files_of(self, name: str) -> keys_of_hosts.Files | None:
+        """Return the key files of a host, or None if they have not been read."""
+        attempt = self._attempts.get(name)
+        return attempt.files if attempt is not None else None
+
+    def _files_by_host(self, view: ClusterView) -> dict[str, keys_of_hosts.Files]:
+        """Return the key files by host, beginning with the host that has the newest generation.
+
+        Hosts that have nothing but the records' keys are listed without files.
+        """
+        hosts = sorted(witnesses(view), key=_generation_number, reverse=True)
+        return {host.name: self._files_of(host.name) or {} for host in hosts}
 
 
-def _generation(host: HostView) -> int:
-    return host.facts.generation.number if host.facts is not None and host.facts.generation is not None else 0
+def _generation_number(host: HostView) -> int:
+    """Return the number of the records' generation that the host has seen, or 0 if it has seen none."""
+    if host.facts is None or host.facts.generation is None:
+        return 0
+    return host.facts.generation.number
 
 
-def _differing(view: ClusterView) -> dict[str, dict[str, str]]:
-    """Digests of the key files of each host that has other ones than the records. Missing files hold no keys."""
+def _differing_digests(view: ClusterView) -> dict[str, dict[str, str]]:
+    """Return the digests of the key files of each host that has other keys than the records, by host and path."""
     if view.pki is None:
         return {}
     ours = {path: hashlib.sha256(text.encode()).hexdigest() for path, text in observed_files(view.pki).items()}
     found = {}
     for host in witnesses(view):
-        files = host.facts.files if host.facts is not None else {}
-        theirs = {path: actual for path in OBSERVED_FILES if path in files and (actual := files[path].actual)}
+        theirs = _key_digests(host)
         if not theirs.items() <= ours.items():
             found[host.name] = theirs
     return found
+
+
+def _key_digests(host: HostView) -> dict[str, str]:
+    """Return the digests of the host's key files by path. Missing files hold no keys, and are left out."""
+    files = host.facts.files if host.facts is not None else {}
+    digests = {path: files[path].actual for path in OBSERVED_FILES if path in files}
+    return {path: actual for path, actual in digests.items() if actual}

@@ -1,4 +1,4 @@
-"""Keys that control-plane hosts have and the records lack: how to recognise them, and how to import them.
+"""Recognises and imports keys that control-plane hosts have and the records lack.
 
 The contents decide, so this also holds for hosts of earlier releases, and if only one Secret was restored.
 """
@@ -17,102 +17,141 @@ from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in
 Files = Mapping[str, str]
 """The key files of one host: text by path."""
 Succeeds = Callable[[Pair, str], bool]
-"""`Certs.succeeds`."""
+"""Tells whether a CA is the successor of the one with this certificate, as `Certs.succeeds` does."""
 
 
 def unknown_keys(pki: PKI, hosts: Mapping[str, Files], succeeds: Succeeds, *, edited: bool) -> dict[str, list[str]]:
-    """Paths of the files with keys that the records lack, by host. `hosts` are all control-plane hosts that answer.
+    """Return the paths of the files with keys that the records lack, by host.
 
-    `edited`: the records are known to be the newest. A person has then removed what they lack, which is allowed for
-    an encryption key that is not in use.
+    `hosts` are all control-plane hosts that answer. `edited` means that the records are known to be the newest. A
+    person has then removed what they lack, which is allowed for an encryption key that is not in use.
     """
     found: dict[str, list[str]] = {host: [] for host in hosts}
     for name in IN_USE:
         ours: Pair = getattr(pki, name)
         # A CA that only some hosts have is damage there: the others could not talk to them.
-        if all(_unknown(pair_in(files, IN_USE[name]), ours, succeeds) for files in hosts.values()):
-            for paths in found.values():
-                paths.append(f"{IN_USE[name]}.crt")
+        unknown_on_all = all(_is_unknown_ca(pair_in(files, IN_USE[name]), ours, succeeds) for files in hosts.values())
         for host, files in hosts.items():
-            if _unknown(pair_in(files, SUCCESSORS[name]), ours, succeeds):
+            if unknown_on_all:
+                found[host].append(f"{IN_USE[name]}.crt")
+            if _is_unknown_ca(pair_in(files, SUCCESSORS[name]), ours, succeeds):
                 found[host].append(f"{SUCCESSORS[name]}.crt")
     if _other_service_account_key(pki, list(hosts.values())) is not None:
         for paths in found.values():
             paths.append(SERVICE_ACCOUNT_FILES[1])
     for host, files in hosts.items():
-        if pki.encryption and (text := _encryption(files)):
-            needed = key_in_use(text) if edited else encryption_keys(text)
-            if not set(needed) <= set(encryption_keys(pki.encryption)):
-                found[host].append(ENCRYPTION_FILE)
+        if _has_unknown_encryption_key(pki, files, in_use_only=edited):
+            found[host].append(ENCRYPTION_FILE)
     return {host: paths for host, paths in found.items() if paths}
 
 
 def with_keys_of_hosts(pki: PKI, hosts: Sequence[Files], succeeds: Succeeds) -> PKI:
-    """The PKI with the newest CAs and service-account key, and every encryption key. The most recent host comes first."""
-    ca, etcd, proxy = (_newest(name, getattr(pki, name), hosts, succeeds) for name in ("ca", "etcd", "proxy"))
-    texts = [text for text in map(_encryption, hosts) if text]
-    encryption = pki.encryption
-    if encryption and texts:
-        encryption = texts[0]
-        for other in (*texts[1:], pki.encryption):
-            encryption = with_keys_of(encryption, other)
-    sa = _other_service_account_key(pki, hosts) or pki.sa
-    return replace(pki, ca=ca, etcd=etcd, proxy=proxy, sa=sa, encryption=encryption)
+    """Return the PKI with the newest CAs, the newest service-account key, and every encryption key.
+
+    `hosts` must begin with the host that has the most recent keys.
+    """
+    return replace(
+        pki,
+        ca=_newest_ca("ca", pki.ca, hosts, succeeds),
+        etcd=_newest_ca("etcd", pki.etcd, hosts, succeeds),
+        proxy=_newest_ca("proxy", pki.proxy, hosts, succeeds),
+        encryption=_merged_encryption_config(pki.encryption, hosts),
+        sa=_other_service_account_key(pki, hosts) or pki.sa,
+    )
+
+
+def _has_unknown_encryption_key(pki: PKI, files: Files, *, in_use_only: bool) -> bool:
+    """Return whether the host has an encryption key that the records lack. Records without any keys lack none."""
+    if not pki.encryption:
+        return False
+    config = _encryption_config(files)
+    if not config:
+        return False
+    needed = key_in_use(config) if in_use_only else encryption_keys(config)
+    return not set(needed) <= set(encryption_keys(pki.encryption))
+
+
+def _merged_encryption_config(ours: str, hosts: Sequence[Files]) -> str:
+    """Return the first host's EncryptionConfiguration, with the keys of the other hosts and of the records added."""
+    configs = [config for config in map(_encryption_config, hosts) if config]
+    if not ours or not configs:
+        return ours
+    merged = configs[0]
+    for other in (*configs[1:], ours):
+        merged = with_keys_of(merged, other)
+    return merged
 
 
 def _other_service_account_key(pki: PKI, hosts: Sequence[Files]) -> Pair | None:
-    """The hosts' pair, if none of them signs with ours any more. Only people replace it; our next renewal would undo that."""
+    """Return the hosts' service-account key pair if each of them signs with another key than ours, else None.
+
+    Only people replace this key, and our next renewal would undo that.
+    """
     public, private = SERVICE_ACCOUNT_FILES
     pairs = [(files.get(public, ""), files.get(private, "")) for files in hosts]
-    if not all(_private_keys(pair) not in ([], _private_keys(pki.sa)) for pair in pairs):
-        return None
-    return next((pair for pair in pairs if pair[0]), None)
+    for pair in pairs:
+        theirs = _private_keys(pair)
+        if not theirs or theirs == _private_keys(pki.sa):
+            return None
+    return next(((public_key, private_key) for public_key, private_key in pairs if public_key), None)
 
 
-def _encryption(files: Files) -> str:
-    """The host's EncryptionConfiguration. Empty if it is missing or damaged: it is then written again."""
+def _encryption_config(files: Files) -> str | None:
+    """Return the host's EncryptionConfiguration, or None if it is missing or damaged."""
     try:
         return check_encryption(files.get(ENCRYPTION_FILE, ""), ENCRYPTION_FILE)
-    except TerminalError:
-        return ""
+    except TerminalError:  # it holds nothing to import, and is written again
+        return None
 
 
-def _keys(pair: Pair) -> list[str]:
-    """The private keys of a CA in a form that can be compared; none if it is damaged."""
+def _ca_keys(pair: Pair) -> list[str]:
+    """Return the private keys of a CA in a form that can be compared. A CA without a certificate has none."""
     return _private_keys(pair) if certificates(pair) else []
 
 
 def _private_keys(pair: Pair) -> list[str]:
+    """Return the private keys of a pair without white space, so that they can be compared."""
     return ["".join(key.split()) for key in keys(pair)]
 
 
-def _unknown(theirs: Pair, ours: Pair, succeeds: Succeeds) -> bool:
-    """True if the host's CA is neither ours nor the one that ours has replaced."""
-    return not set(_keys(theirs)) <= set(_keys(ours)) and not succeeds(ours, certificates(theirs)[0])
+def _is_unknown_ca(theirs: Pair, ours: Pair, succeeds: Succeeds) -> bool:
+    """Return whether the host's CA is neither ours nor the one that ours has replaced."""
+    if set(_ca_keys(theirs)) <= set(_ca_keys(ours)):
+        return False
+    return not succeeds(ours, certificates(theirs)[0])
 
 
-def _newest(name: str, ours: Pair, hosts: Sequence[Files], succeeds: Succeeds) -> Pair:
-    """One CA as the records must have it. Hosts may be at different stages of a rotation."""
-    found = [pair for files in hosts if _keys(pair := _as_stored(name, files))]
-    newest = ours if not found or any(_keys(pair) == _keys(ours) for pair in found) else found[0]
-    for _ in found:
-        newest = next((pair for pair in (ours, *found) if _follows(pair, newest, succeeds)), newest)
+def _newest_ca(name: str, ours: Pair, hosts: Sequence[Files], succeeds: Succeeds) -> Pair:
+    """Return the newest form of one CA among ours and the hosts', which may be at different stages of a rotation."""
+    stored = (_as_stored(name, files) for files in hosts)
+    theirs = [pair for pair in stored if _ca_keys(pair)]
+    if not theirs:
+        return ours
+    a_host_has_ours = any(_ca_keys(pair) == _ca_keys(ours) for pair in theirs)
+    newest = ours if a_host_has_ours else theirs[0]
+    for _ in theirs:  # follow the rotations, by at most one stage for each host
+        newest = next((pair for pair in (ours, *theirs) if _follows(pair, newest, succeeds)), newest)
     return newest
 
 
 def _as_stored(name: str, files: Files) -> Pair:
-    """A host's CA in the form of `core.authorities`."""
-    in_use, successor = pair_in(files, IN_USE[name]), pair_in(files, SUCCESSORS[name])
-    if not _keys(successor):
+    """Return a host's CA and its successor as one pair, the way the records store them (see `core.authorities`)."""
+    in_use = pair_in(files, IN_USE[name])
+    successor = pair_in(files, SUCCESSORS[name])
+    if not _ca_keys(successor):
         return in_use
-    if _keys(in_use) in ([], _keys(successor)):
+    if not _ca_keys(in_use) or _ca_keys(in_use) == _ca_keys(successor):
         return successor
     return f"{in_use[0].rstrip()}\n{successor[0]}", f"{in_use[1].rstrip()}\n{successor[1]}"
 
 
 def _follows(later: Pair, earlier: Pair, succeeds: Succeeds) -> bool:
-    """True if a rotation leads from the one to the other."""
-    new, old = _keys(later), _keys(earlier)
+    """Return whether a rotation leads from the CA `earlier` to the CA `later`."""
+    new = _ca_keys(later)
+    old = _ca_keys(earlier)
     if not new or not old or new == old:
         return False
-    return new[0] == old[-1] or (len(new) == 1 and new[0] not in old and succeeds(later, certificates(earlier)[0]))
+    if new[0] == old[-1]:  # a rotation has begun or ended between the two
+        return True
+    shares_no_key = len(new) == 1 and new[0] not in old
+    return shares_no_key and succeeds(later, certificates(earlier)[0])

@@ -1,4 +1,4 @@
-"""Observes whether the claims of lost hosts still exist. While there are none, it makes no request."""
+"""Observes whether the PersistentVolumeClaims of lost hosts still exist. While there are none, it makes no request."""
 
 from __future__ import annotations
 
@@ -11,11 +11,12 @@ from sealcluster.engine.knowledge import Knowledge
 
 log = logging.getLogger("sealcluster.engine")
 
-LOOK_SECONDS = 60.0
+POLL_SECONDS = 60.0
+"""Seconds between two requests for the PersistentVolumes."""
 
 
 class LostClaims:
-    """Remembers the last look at their volumes."""
+    """A monitor of the volumes of lost hosts, which remembers its last result between two requests."""
 
     def __init__(self, known: Knowledge) -> None:
         self._known = known
@@ -25,11 +26,11 @@ class LostClaims:
     async def observe(self) -> frozenset[str]:
         """Return the recorded volumes that are gone, or no longer bound to the recorded claim."""
         recorded = self._known.state.lost_claims
-        if recorded and monotonic() - self._read_at >= LOOK_SECONDS:
+        if recorded and monotonic() - self._read_at >= POLL_SECONDS:
             self._read_at = monotonic()
             try:
                 volumes = await self._known.workload().list_objects("v1", "PersistentVolume")
-            except SealError as error:  # the claims stay listed, and a later look tries again
+            except SealError as error:  # the claims stay listed, and the next poll tries again
                 log.warning("listing the PersistentVolumes: %s", error)
             else:
                 claims = {volume["metadata"]["name"]: bound_claim(volume) for volume in volumes}

@@ -27,31 +27,43 @@ log = logging.getLogger("sealcluster.engine")
 
 
 def held(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """The plans under the view's hold: all but snapshots waits. So people can see what a take-over would do."""
+    """Return the plans with their actions waiting for the view's hold, if it has one. Snapshots go on.
+
+    The actions stay in the plans, so that people can see what a take-over would do.
+    """
     hold = view.hold
     if hold is None:
         return plans
-    return {
-        name: plan
-        if _goes_on(view, phases[name])
-        else replace(plan, actions=tuple(replace(a, waiting_for=hold.waiting_for, watch=()) for a in plan.actions))
-        for name, plan in plans.items()
-    }
+    result = dict(plans)
+    for name, plan in plans.items():
+        if not _acts_during_hold(view, phases[name]):
+            actions = tuple(replace(action, waiting_for=hold.waiting_for, watch=()) for action in plan.actions)
+            result[name] = replace(plan, actions=actions)
+    return result
 
 
 def forbidden(view: ClusterView, phases: Mapping[str, Phase]) -> set[str]:
-    """Names of the phases whose running actions must end now, because the records have turned out to be old."""
-    outdated = view.hold is not None and view.hold.take_over
-    return {name for name, phase in phases.items() if outdated and not _goes_on(view, phase)}
+    """Return the names of the phases whose running actions must end now, because the records turned out to be old."""
+    needs_take_over = view.hold is not None and bool(view.hold.take_over)
+    if not needs_take_over:
+        return set()
+    return {name for name, phase in phases.items() if not _acts_during_hold(view, phase)}
 
 
-def _goes_on(view: ClusterView, phase: Phase) -> bool:
-    """A restore brings an operator inside the cluster back with old records. Even its snapshots would fence the command that restores."""
-    return phase.local or not (phase.needs_records or view.inside)
+def _acts_during_hold(view: ClusterView, phase: Phase) -> bool:
+    """Return whether the phase may act although the records must not be applied."""
+    if phase.local:
+        return True
+    # A restore brings an operator inside the cluster back with old records. Even its snapshots would fence the command
+    # that restores.
+    return not phase.needs_records and not view.inside
 
 
 class RecordsGuard:
-    """Its methods return True if the view that they were given is out of date now."""
+    """The guard that compares the records with the hosts, and counts the generations of the records.
+
+    `review`, `record` and their steps return True if the view that they were given is out of date now.
+    """
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
@@ -65,91 +77,145 @@ class RecordsGuard:
     async def review(self, view: ClusterView) -> bool:
         """Compare the records with the hosts. Take the cluster over if nothing differs, or if a person asks for it."""
         state = view.state
-        if not (view.initialized or state.rebuild or view.deleting):
-            return self._hold(view, None)
+        may_exist = view.initialized or state.rebuild or view.deleting
+        if not may_exist:
+            return self._set_hold(view, None)
         if await self._keys.read(view):
             return True
         newer = [generation for generation in generations.shown(view) if not state.knows(generation)]
-        if newer and not self._store.read_only and (not state.from_backup or state.newer_generation != str(newer[0])):
-            # These hosts may be out of reach later. And if another replica has taken over, this write tells us.
-            return await self._update(lambda s: replace(s, from_backup=True, newer_generation=str(newer[0])))
+        if newer and not self._store.read_only:
+            newest = str(newer[0])
+            is_recorded = state.from_backup and state.newer_generation == newest
+            if not is_recorded:
+                # These hosts may be out of reach later. And if another replica has fenced us, this write tells us.
+                return await self._update(lambda stored: replace(stored, from_backup=True, newer_generation=newest))
         return await self._compare(view, newer)
 
     async def _compare(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
+        """Set or clear the hold, by what differs between the records and the hosts. A take-over ends it."""
         state = view.state
-        found, unknown_keys = generations.differences(view, newer, self._parts(view)), self._keys.unknown(view)
-        can_tell = self._keys.complete(view) and bool(generations.witnesses(view) or not view.initialized or view.deleting)
-        may_write = can_tell and not self._store.read_only and not view.spec.paused
-        if found or unknown_keys:
-            hold = generations.outdated(view, found, unknown_keys)
+        differences = generations.differences(view, newer, self._parts(view))
+        unknown_keys = self._keys.unknown(view)
+        keys_are_read = self._keys.complete(view)
+        needs_a_witness = view.initialized and not view.deleting
+        lacks_a_witness = needs_a_witness and not generations.witnesses(view)
+        can_compare = keys_are_read and not lacks_a_witness
+        may_write = can_compare and not self._store.read_only and not view.spec.paused
+        if differences or unknown_keys:
+            hold = generations.outdated(view, differences, unknown_keys)
             if may_write and view.annotations.get(TAKE_OVER_ANNOTATION) == hold.take_over:
                 return await self._take_over(view, newer)
-            return self._hold(view, hold)
+            return self._set_hold(view, hold)
         if state.from_backup and may_write:
-            return await self._continue(view, newer)
-        if not self._keys.complete(view) or (state.from_backup and not can_tell):
-            return self._hold(view, Hold(waits.for_connection("a control-plane host to confirm the records")))
+            return await self._become_newest(view, newer)
+        unconfirmed_backup = state.from_backup and lacks_a_witness
+        if not keys_are_read or unconfirmed_backup:
+            return self._set_hold(view, Hold(waits.for_connection("a control-plane host to confirm the records")))
         if running_spec.must_return(view) and not self._store.read_only:
             return await self._update(running_spec.in_force)
-        return self._hold(view, running_spec.wrong_version(view))
+        return self._set_hold(view, running_spec.wrong_version(view))
 
     async def record(self, view: ClusterView, work: Sequence[Action]) -> bool:
-        """Begin a generation if the records have changed, and show it. `work`: what is about to change it."""
-        state, witnesses = view.state, generations.witnesses(view)
-        # Without a witness, old records could count up to the hosts' generation unnoticed.
-        if view.hold is not None or view.spec.paused or view.deleting or not view.initialized or not witnesses:
+        """Begin a generation if the records have changed, and announce it to the control-plane hosts.
+
+        `work` are the actions that are about to change the cluster.
+        """
+        witnesses = generations.witnesses(view)
+        is_managed = view.initialized and not view.spec.paused and not view.deleting
+        if view.hold is not None or not is_managed:
             return False
-        if state.ran.in_force:
-            if all(action.housekeeping for action in work) and running_spec.may_go_on(view):
-                return await self._update(lambda s: replace(s, ran=replace(s.ran, in_force=False)))
-        elif state.ran.spec and running_spec.caught_up(view):
-            return await self._update(lambda s: replace(s, ran=RanRecord()) if s.accepted == state.accepted else s)
-        current, parts = state.current_generation, self._parts(view)
+        if not witnesses:  # old records could count up to the hosts' generation unnoticed
+            return False
+        if await self._leave_running_spec(view, work):
+            return True
+        current = view.state.current_generation
+        parts = self._parts(view)
         if not current.number and not work:  # a cluster of an earlier release is left alone
             return False
-        if not parts.items() <= dict(current.parts).items():
-            keys = generations.keys_digest(view.pki)
-            return await self._update(lambda s: replace(s.with_generation(parts), backed_up_keys=s.backed_up_keys or keys))
+        has_changed = not parts.items() <= dict(current.parts).items()
+        if has_changed:
+            return await self._begin_generation(view, parts)
         staying = (host for host in witnesses if not host.maintenance and not host.leaving)
         behind = [host.name for host in staying if host.facts is not None and host.facts.generation != current]
         return await self._announce(behind, current)
 
+    async def _leave_running_spec(self, view: ClusterView, work: Sequence[Action]) -> bool:
+        """Return from the spec that ran (`RanRecord`) to the desired one, and forget it once no host runs it."""
+        state = view.state
+
+        def not_in_force(stored: StateRecord) -> StateRecord:
+            return replace(stored, ran=replace(stored.ran, in_force=False))
+
+        def forgotten(stored: StateRecord) -> StateRecord:
+            if stored.accepted != state.accepted:  # another spec was accepted meanwhile
+                return stored
+            return replace(stored, ran=RanRecord())
+
+        if state.ran.in_force:
+            only_housekeeping = all(action.housekeeping for action in work)
+            if only_housekeeping and running_spec.may_go_on(view):
+                return await self._update(not_in_force)
+        elif state.ran.spec and running_spec.caught_up(view):
+            return await self._update(forgotten)
+        return False
+
+    async def _begin_generation(self, view: ClusterView, parts: dict[str, str]) -> bool:
+        """Record the next generation, with these digests of the records' parts."""
+        keys = generations.keys_digest(view.pki)
+
+        def with_next_generation(stored: StateRecord) -> StateRecord:
+            return replace(stored.with_generation(parts), backed_up_keys=stored.backed_up_keys or keys)
+
+        return await self._update(with_next_generation)
+
     def _parts(self, view: ClusterView) -> dict[str, str]:
+        """Return the digests that describe the current records in a generation, by part."""
         if self._spec is None or self._spec[0] is not view.spec:
             self._spec = view.spec, generations.spec_parts(view.spec)
         return self._spec[1] | generations.other_parts(view)
 
-    def _hold(self, view: ClusterView, hold: Hold | None) -> bool:
+    def _set_hold(self, view: ClusterView, hold: Hold | None) -> bool:
+        """Set or clear the hold, and return whether the view has another one."""
         self._observer.hold = hold
         return hold != view.hold
 
     async def _update(self, change: Callable[[StateRecord], StateRecord]) -> bool:
+        """Change the state record, and return True because every view is out of date then."""
         await self._store.update(change)
         return True
 
-    async def _continue(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
-        """Make these records the newest ones."""
+    async def _become_newest(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
+        """Make these records the newest ones: begin a generation after the hosts', under a new manager."""
         parts = self._parts(view)
         manager = new_manager(view.state.holder, view.state.fence, int(view.now))
         return await self._update(lambda state: generations.continued(state, newer, manager, parts))
 
     async def _take_over(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
-        """Import the hosts' keys. After a crash the hosts still differ, or there is nothing left to import."""
-        management, ours, theirs = self._observer.ports.management, view.pki, self._keys.imported(view)
+        """Import the hosts' keys, and make these records the newest ones.
+
+        It is safe to repeat: after a crash the hosts still differ, or there is nothing left to import.
+        """
+        management = self._observer.ports.management
+        ours = view.pki
+        theirs = self._keys.imported(view)
         log.warning("taking the cluster over, as requested", extra={"cluster": f"{view.namespace}/{view.name}"})
         await self._store.update(lambda state: before_import(state, view, theirs))
         if ours is not None and theirs is not None and theirs != ours:
             await self._store.outdate_backups()
-            if replace(theirs, encryption=ours.encryption) != ours:
+            signing_keys_differ = replace(theirs, encryption=ours.encryption) != ours
+            if signing_keys_differ:
                 await management.replace_pki(theirs)
             if theirs.encryption != ours.encryption:
                 await management.replace_encryption(ours.encryption, theirs.encryption)
             await self._observer.load_records()
-        return await self._continue(self._observer.view({}), newer)
+        return await self._become_newest(self._observer.view({}), newer)
 
     async def _announce(self, names: Sequence[str], generation: Generation) -> bool:
-        """Jobs carry the generation too, but a change of a Node or the removal of a worker runs none on these hosts."""
-        wanted: Mapping[str, tuple[Generation, int]] = {name: (generation, self._observer.observations[name].finished) for name in names}
+        """Send the generation to these hosts, once for each observation, and return whether any was asked.
+
+        Jobs carry the generation too, but a change of a Node or the removal of a worker runs none on these hosts.
+        """
+        wanted = {name: (generation, self._observer.observations[name].finished) for name in names}
         due = [name for name in names if self._announced.get(name) != wanted[name]]
         self._announced |= wanted
 
@@ -157,7 +223,7 @@ class RecordsGuard:
             try:
                 async with asyncio.timeout(TIMEOUT):
                     await self._observer.port(name).announce(self._observer.fence)
-            except (SealError, TimeoutError) as error:  # again after the host's next observation
+            except (SealError, TimeoutError) as error:  # it is tried again after the host's next observation
                 log.info("showing %s the generation of the records: %r", name, error)
 
         if due:

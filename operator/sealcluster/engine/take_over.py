@@ -1,4 +1,4 @@
-"""What a take-over changes in the state record before it imports the hosts' keys."""
+"""Computes what a take-over changes in the state record before it imports the hosts' keys."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ from sealcluster.rules.generations import RestoreStage, released, restored_since
 
 
 def before_import(state: StateRecord, view: ClusterView, imported: PKI | None) -> StateRecord:
-    """The record without work that newer records have done since: it must not be continued, nor be requested again."""
+    """Return the state record without the work that newer records have done since.
+
+    That work must neither be continued nor be requested again. `imported` is the PKI with the hosts' keys.
+    """
     for host in released(view):  # those in the spec are new hosts from now on, and pass preflight first
         state = state.without_host(host.name).with_released(host.name)
     if newer := restored_since(view):
@@ -27,41 +30,52 @@ def before_import(state: StateRecord, view: ClusterView, imported: PKI | None) -
     if ours is None or imported is None:
         return state
     if imported.ca != ours.ca:
-        request = view.annotations.get(ROTATE_AUTHORITIES_ANNOTATION) or state.rotation.request or "imported"
+        known_request = view.annotations.get(ROTATE_AUTHORITIES_ANNOTATION) or state.rotation.request
+        request = known_request or "imported"
         state = with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request)
         state = replace(state, rotation=RotationRecord(request, running=rotating(imported)))
     if imported.encryption != ours.encryption:
         request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, state.encryption.request)
-        state = replace(with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request), encryption=EncryptionRecord(request))
+        state = with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request)
+        state = replace(state, encryption=EncryptionRecord(request))
     return state
 
 
 def _after_restore(state: StateRecord, view: ClusterView, request_digest: str, stage: str) -> StateRecord:
-    """The request stays served even if Git brings it only later: a backup has no such annotations."""
+    """Return the state record after a restore of etcd that newer records have begun or finished.
+
+    Its request stays served even if Git brings it only later: a backup has no such annotations.
+    """
     state = with_served(state, RESTORE_ANNOTATION, view.annotations.get(RESTORE_ANNOTATION, ""))
-    state = replace(with_digests(state, RESTORE_ANNOTATION, request_digest), restore=_restore_record(view, request_digest, stage))
-    ids = Counter(host.facts.etcd.cluster_id for host in witnesses(view) if host.facts is not None and host.facts.etcd)
-    if not view.initialized or not ids:
+    state = with_digests(state, RESTORE_ANNOTATION, request_digest)
+    state = replace(state, restore=_restore_record(view, request_digest, stage))
+    observed = [host.facts for host in witnesses(view) if host.facts is not None]
+    cluster_ids = Counter(facts.etcd.cluster_id for facts in observed if facts.etcd)
+    if not view.initialized or not cluster_ids:
         return state
     # With the ID from before the restore, a lost host that returns would pass for the cluster.
-    return replace(state, init=replace(state.init, etcd_cluster_id=ids.most_common(1)[0][0]))
+    most_common_id, _ = cluster_ids.most_common(1)[0]
+    return replace(state, init=replace(state.init, etcd_cluster_id=most_common_id))
 
 
 def _restore_record(view: ClusterView, request_digest: str, stage: str) -> RestoreRecord:
-    """What is left to do of the newer records' restore. One that has stopped the control plane must go on.
+    """Return a record of what is left to do of the newer records' restore.
 
-    It cannot be aborted: it may have taken the place of one that had replaced data. Without its request, a person has
-    to ask again (`etcd_restore.left_stopped`).
+    One that has stopped the control plane must go on. It cannot be aborted: it may have taken the place of one that had
+    replaced data. Without its request, a person has to ask again (`etcd_restore.left_stopped`).
     """
     request = view.annotations.get(RESTORE_ANNOTATION, "")
     if stage == RestoreStage.ENDED:
         return RestoreRecord()
-    if stage != RestoreStage.RUNNING or not digest(request).startswith(request_digest):
+    has_its_request = digest(request).startswith(request_digest)
+    if stage != RestoreStage.RUNNING or not has_its_request:
         return RestoreRecord(pending=(Pending.VERSION, Pending.SETTINGS, Pending.ADDONS, Pending.NODES))
-    source, snapshot = source_of(view, request), snapshot_of(view, request)
+    source = source_of(view, request)
+    snapshot = snapshot_of(view, request)
     if source is None or source.facts is None or snapshot is None:
         return RestoreRecord(request, running=True, reversible=False)
     entries = (host.facts.journal.get(RETURN_JOB) for host in witnesses(view) if host.facts is not None)
-    returns = any(entry is not None and entry.digest == restore_digest(view, request) for entry in entries)
-    version, taken = snapshot.version if returns else "", snapshot.time - source.facts.skew
-    return RestoreRecord(request, running=True, version=version, snapshot_time=taken, reversible=False)
+    rolls_back_version = any(entry is not None and entry.digest == restore_digest(view, request) for entry in entries)
+    version = snapshot.version if rolls_back_version else ""
+    taken_at = snapshot.time - source.facts.skew
+    return RestoreRecord(request, running=True, version=version, snapshot_time=taken_at, reversible=False)

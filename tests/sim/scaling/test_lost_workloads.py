@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from sealcluster.core.objects import ObjectId
-from sealcluster.engine.lost_claims import LOOK_SECONDS
+from sealcluster.engine.lost_claims import POLL_SECONDS
 from sealcluster.phases.steps.lost_host import LONGEST_WAIT
 from sealcluster.status.add_ons import warnings
 from sim.scaling.test_scale_lost import gone
@@ -79,7 +79,7 @@ def test_claims_are_listed_until_a_person_deletes_them():
 
         api.delete(ObjectId("v1", "PersistentVolumeClaim", "default", "data-db-0"))
         api.apply({**api.find(ObjectId("v1", "PersistentVolume", "", "pv-data-db-0")), "status": {"phase": "Released"}})
-        await asyncio.sleep(3 * LOOK_SECONDS)
+        await asyncio.sleep(3 * POLL_SECONDS)
         assert warnings(sim.last.view) == ()
         assert sim.management.history[-1].lost_claims == {}
 
