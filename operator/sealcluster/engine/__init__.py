@@ -1,4 +1,4 @@
-"""The engine: observes one cluster, plans, runs actions and reports."""
+"""The engine reconciles one cluster: it observes, plans, runs actions and reports."""
 
 from sealcluster.engine.budgets import Limits
 from sealcluster.engine.engine import Engine

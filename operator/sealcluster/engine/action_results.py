@@ -1,4 +1,7 @@
-"""Results of actions. A failed action waits for its retry; so does one that keeps succeeding without effect, or keeps conflicting."""
+"""Records the results of actions.
+
+A failed action waits for its retry. So does one that keeps succeeding without effect, or keeps conflicting.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +17,17 @@ from sealcluster.engine.observer import Observer
 
 log = logging.getLogger("sealcluster.engine")
 
-FUTILE = 5
+FUTILE_SUCCESSES = 5
 """Successes in a row after which an action that is still planned counts as failed."""
 CONFLICTS = 3
 """Conflicts in a row after which an action counts as failed."""
 
 
 class ActionResults:
-    """Counts successes and conflicts by action. Failures are kept by the observer, because the view shows them."""
+    """Counts the successes and conflicts of each action.
+
+    Failures are kept by the observer, because the view shows them.
+    """
 
     def __init__(self, observer: Observer, failure_log: FailureLog) -> None:
         self._observer = observer
@@ -30,45 +36,50 @@ class ActionResults:
         self._conflicts: dict[str, int] = {}
 
     def keep_only(self, keys: AbstractSet[str]) -> None:
-        """Forget actions that are neither planned nor running any more."""
-        self._successes = {k: n for k, n in self._successes.items() if k in keys}
-        self._conflicts = {k: n for k, n in self._conflicts.items() if k in keys}
-        for key in [k for k in self._observer.failures if k not in keys]:
-            del self._observer.failures[key]
+        """Forget the results of all actions but these, which are still planned or running."""
+        self._successes = {key: count for key, count in self._successes.items() if key in keys}
+        self._conflicts = {key: count for key, count in self._conflicts.items() if key in keys}
+        for key in list(self._observer.failures):
+            if key not in keys:
+                del self._observer.failures[key]
 
     def backing_off(self, action: Action, now: float) -> bool:
-        """True until the retry of a failed action is due. `now`: monotonic seconds."""
-        known = self._observer.failures.get(action.key)
-        return known is not None and now < known.retry_at
+        """Return True if the action has failed and its retry is not due yet. `now` is in monotonic seconds."""
+        last_failure = self._observer.failures.get(action.key)
+        return last_failure is not None and now < last_failure.retry_at
 
-    def ineffective(self, action: Action) -> bool:
-        """True if the action has succeeded often enough without effect. It then counts as failed."""
-        if self._successes.get(action.key, 0) < FUTILE:
+    def fail_if_futile(self, action: Action) -> bool:
+        """Record a failure and return True if the action has succeeded too often without effect."""
+        if self._successes.get(action.key, 0) < FUTILE_SUCCESSES:
             return False
-        self._successes[action.key] = FUTILE - 1
-        text = f"{action.title}: it succeeded {FUTILE} times in a row and is still needed ({action.why})"
+        self._successes[action.key] = FUTILE_SUCCESSES - 1
+        text = f"{action.title}: it succeeded {FUTILE_SUCCESSES} times in a row and is still needed ({action.why})"
         self.failed(action, SealError(text, host=action.host or None, step=action.title))
         return True
 
     def succeeded(self, action: Action) -> None:
-        """The action ended without an error."""
+        """Record that the action has ended without an error."""
         self._conflicts.pop(action.key, None)
         self._successes[action.key] = self._successes.get(action.key, 0) + 1
-        if self._successes[action.key] < FUTILE:
+        if self._successes[action.key] < FUTILE_SUCCESSES:
             self._observer.failures.pop(action.key, None)
 
     def conflicted(self, action: Action, error: StateConflict) -> None:
-        """Somebody else changed the same record first. Read it again and plan anew, at once."""
-        log.info("%s", error.message, extra={"cluster": self._observer.desired.name, "host": action.host, "phase": action.phase})
+        """Record that somebody else changed the same record first.
+
+        The action is planned again at once. Only `CONFLICTS` conflicts in a row count as a failure.
+        """
+        context = {"cluster": self._observer.desired.name, "host": action.host, "phase": action.phase}
+        log.info("%s", error.message, extra=context)
         self._conflicts[action.key] = self._conflicts.get(action.key, 0) + 1
         if self._conflicts[action.key] >= CONFLICTS:
             self.failed(action, error)
 
     def failed(self, action: Action, error: SealError) -> None:
-        """The action is retried, with growing delays."""
+        """Record and log a failure of the action. It is retried with exponential backoff."""
         ports = self._observer.ports
-        known = self._observer.failures.get(action.key)
-        entry = failure(action, error, known, ports.clock.now(), ports.random(), monotonic=monotonic())
+        previous = self._observer.failures.get(action.key)
+        entry = failure(action, error, previous, ports.clock.now(), ports.random(), monotonic=monotonic())
         self._observer.failures[action.key] = entry
         self._failure_log.add(entry)
         log.warning(
@@ -79,17 +90,18 @@ class ActionResults:
         )
 
     def failed_together(self, action: Action, group: ExceptionGroup[Exception]) -> None:
-        """Several tasks of the action failed. The first error stands for all."""
-        flat = group
-        while isinstance(flat.exceptions[0], ExceptionGroup):
-            flat = flat.exceptions[0]
-        first = flat.exceptions[0]
+        """Record that several tasks of the action have failed. The first error stands for all."""
+        innermost = group
+        while isinstance(innermost.exceptions[0], ExceptionGroup):
+            innermost = innermost.exceptions[0]
+        first = innermost.exceptions[0]
         if isinstance(first, SealError):
             self.failed(action, first)
             return
         log.error("internal error", exc_info=first, extra={"host": action.host, "phase": action.phase})
-        self.broke(action, first)
+        self.crashed(action, first)
 
-    def broke(self, action: Action, error: Exception) -> None:
-        """A bug of ours, contained like a failure. The caller has logged its traceback."""
-        self.failed(action, SealError(f"{action.title}: {type(error).__name__}: {error}", host=action.host or None))
+    def crashed(self, action: Action, error: Exception) -> None:
+        """Record an unexpected exception, a bug of ours, as a failure. The caller has logged its traceback."""
+        text = f"{action.title}: {type(error).__name__}: {error}"
+        self.failed(action, SealError(text, host=action.host or None))

@@ -19,14 +19,14 @@ from sealcluster.engine.knowledge import Knowledge
 log = logging.getLogger("sealcluster.engine")
 
 WORKLOAD_SECONDS = 40.0
-"""Time between looks at the workloads of an add-on that is ready."""
+"""Time between two readings of the workloads of an add-on that is ready."""
 OBJECT_SECONDS = 300.0
-"""Time between looks at all its objects, which takes a request for each."""
+"""Time between two readings of all objects of an add-on. Each object takes a request."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Look:
-    """An observation, the Nodes beside which it was made, and its monotonic times."""
+class _Reading:
+    """The last observation of an add-on, with the state of the Nodes then, and its monotonic times."""
 
     facts: AddOnFacts
     nodes: int
@@ -40,51 +40,68 @@ class AddOnMonitor:
 
     def __init__(self, known: Knowledge) -> None:
         self._known = known
-        self._looks: dict[str, _Look] = {}
+        self._readings: dict[str, _Reading] = {}
         self._restore: RestoreRecord | None = None
 
     def forget(self) -> None:
-        """Look at all objects with the next observation."""
-        self._looks = {name: replace(look, workloads_at=float("-inf"), objects_at=float("-inf")) for name, look in self._looks.items()}
+        """Make the next observation read all objects."""
+        never = float("-inf")
+        for name, reading in self._readings.items():
+            self._readings[name] = replace(reading, workloads_at=never, objects_at=never)
 
     async def observe(self, cluster: ClusterFacts) -> Mapping[str, AddOnFacts]:
         """Observe the add-ons for which that is due, and return what is known of all."""
         if self._restore != self._known.state.restore:  # a restore of etcd replaces all objects
-            self._restore, self._looks = self._known.state.restore, {}
+            self._restore = self._known.state.restore
+            self._readings = {}
         names = self._names()
-        self._looks = {name: look for name, look in self._looks.items() if name in names}
+        self._readings = {name: reading for name, reading in self._readings.items() if name in names}
         for name in names:
             try:
                 await self._observe(name, cluster)
             except SealError as error:  # the next observation tries again
                 log.warning("observing the add-on %s: %s", name, error)
-        return {name: look.facts for name, look in self._looks.items()}
+        return {name: reading.facts for name, reading in self._readings.items()}
 
     def _names(self) -> list[str]:
-        """Return the names of the spec's add-ons. The records tell of the installed ones before any image is loaded."""
-        spec, guests = self._known.desired.spec, self._known.state.guests
-        names = {image.name for images in self._known.images.values() for image in images if is_add_on(spec, image)}
-        names |= {name for name, record in guests.items() if record.inputs}
+        """Return the names of the spec's add-ons. The records name the installed ones before any image is loaded."""
+        spec = self._known.desired.spec
+        names = {name for name, record in self._known.state.guests.items() if record.inputs}
+        for images in self._known.images.values():
+            names.update(image.name for image in images if is_add_on(spec, image))
         return [entry.name for entry in spec.images if entry.name in names]
 
     async def _observe(self, name: str, cluster: ClusterFacts) -> None:
-        now, record, last = monotonic(), self._known.state.guests.get(name), self._looks.get(name)
+        """Read all objects of one add-on, only its workloads, or nothing, depending on what is due."""
+        now = monotonic()
+        last = self._readings.get(name)
+        record = self._known.state.guests.get(name)
         recorded_at = record.time if record is not None else None
-        nodes = hash(frozenset((node.uid, node.ready, node.unschedulable, node.boot_id) for node in cluster.nodes.values()))
-        if last is None or last.facts.recorded_at != recorded_at or _needs_all_objects(last, now):
+        node_states = ((node.uid, node.ready, node.unschedulable, node.boot_id) for node in cluster.nodes.values())
+        nodes = hash(frozenset(node_states))
+        if last is None or _needs_all_objects(last, recorded_at, now):
             facts = await _read(self._known.workload(), name, AddOnFacts(recorded_at), cluster, everything=True)
-            self._looks[name] = _Look(facts, nodes, now, now)
-        elif last.facts.unready or last.nodes != nodes or now - last.workloads_at >= WORKLOAD_SECONDS:
-            facts = await _read(
-                self._known.workload(), name, AddOnFacts(recorded_at, tracked=last.facts.tracked), cluster, everything=False
-            )
-            self._looks[name] = _Look(facts, nodes, now, last.objects_at)
+            self._readings[name] = _Reading(facts, nodes, workloads_at=now, objects_at=now)
+        elif _needs_workloads(last, nodes, now):
+            kept = AddOnFacts(recorded_at, tracked=last.facts.tracked)
+            facts = await _read(self._known.workload(), name, kept, cluster, everything=False)
+            self._readings[name] = _Reading(facts, nodes, workloads_at=now, objects_at=last.objects_at)
 
 
-def _needs_all_objects(last: _Look, now: float) -> bool:
-    """Return True if that is due, or if a look at the workloads alone would forget a deleted object."""
+def _needs_all_objects(last: _Reading, recorded_at: float | None, now: float) -> bool:
+    """Return True if all objects of the add-on have to be read, and not only its workloads."""
+    if last.facts.recorded_at != recorded_at:  # it was applied since
+        return True
+    # A reading of the workloads alone would forget a deleted object.
     is_repairable = bool(last.facts.missing) and not last.facts.tracked
     return is_repairable or now - last.objects_at >= OBJECT_SECONDS
+
+
+def _needs_workloads(last: _Reading, nodes: int, now: float) -> bool:
+    """Return True if a workload was not ready, a Node has changed, or the routine reading is due."""
+    if last.facts.unready or last.nodes != nodes:
+        return True
+    return now - last.workloads_at >= WORKLOAD_SECONDS
 
 
 async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFacts, *, everything: bool) -> AddOnFacts:
@@ -94,18 +111,26 @@ async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFac
         return AddOnFacts(facts.recorded_at)
     inventory = Inventory.read(stored)
     absent_nodes = sum(not node.ready for node in cluster.nodes.values())
-    facts = replace(facts, digest=inventory.digest, workloads=sum(key.group_kind in WORKLOADS for key in inventory.objects))
+    workloads = sum(key.group_kind in WORKLOADS for key in inventory.objects)
+    facts = replace(facts, digest=inventory.digest, workloads=workloads)
     # Workloads come before APIServices, whose failures only follow from theirs.
     for key in sorted(inventory.objects, key=lambda key: (key.kind == "APIService", key)):
         is_workload = key.group_kind in WORKLOADS
-        if may_vanish(key) or not (everything or is_workload):
+        is_wanted = everything or is_workload
+        if may_vanish(key) or not is_wanted:
             continue
         found = await api.find_object(key)
         if found is None:
             facts = replace(facts, missing=(*facts.missing, str(key)))
-        elif (tool := tracking_tool(found)) and not holds_data(key):
+            continue
+        tool = tracking_tool(found)
+        if tool and not holds_data(key):
             facts = replace(facts, tracked=f"{tool} tracks its {key}")
-        elif is_workload and (reason := reason_not_ready(found, absent_nodes)):
+            continue
+        if not is_workload:
+            continue
+        reason = reason_not_ready(found, absent_nodes)
+        if reason:
             error = "" if key.kind == "APIService" else await api.pod_error(found)
             text = f"{key} {reason}: {error}" if error else f"{key} {reason}"
             facts = replace(facts, unready=(*facts.unready, text), failing=facts.failing or bool(error))

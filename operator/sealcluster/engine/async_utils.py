@@ -10,17 +10,24 @@ from sealcluster.core.errors import Fenced, SealError
 
 
 def monotonic() -> float:
-    """Seconds on a clock that never jumps. The operator's wall clock may."""
+    """Return the seconds on a clock that never jumps, as the operator's wall clock may."""
     return asyncio.get_running_loop().time()
 
 
 def decisive_error(group: ExceptionGroup[Exception]) -> Exception:
-    """The one error of a group to raise: a newer operator, else a bug of ours, else an expected failure."""
-    leaves = list(_leaves(group))
-    return min(leaves, key=lambda e: (not isinstance(e, Fenced), isinstance(e, SealError)))
+    """Return the one error of a group to raise: `Fenced`, else a bug of ours, else an expected failure."""
+    errors = list(_leaves(group))
+    for error in errors:
+        if isinstance(error, Fenced):
+            return error
+    for error in errors:
+        if not isinstance(error, SealError):
+            return error
+    return errors[0]
 
 
 def _leaves(group: ExceptionGroup[Exception]) -> Iterator[Exception]:
+    """Yield the errors of a group and of the groups nested in it."""
     for error in group.exceptions:
         if isinstance(error, ExceptionGroup):
             yield from _leaves(error)
@@ -33,9 +40,10 @@ PATIENCE = 2.0
 
 
 class Coalesced:
-    """Coalesces concurrent calls: callers that come during a run share the next one. Without this, 2,000 joins would list 2,000 Nodes each.
+    """Coalesces concurrent calls: callers that come during a run share the next one.
 
-    A call returns when a run that began after the call has ended.
+    A call returns when a run that began after the call has ended. Without this class, 2,000 joins would list 2,000
+    Nodes each.
     """
 
     def __init__(self, run: Callable[[], Awaitable[None]]) -> None:
@@ -47,7 +55,11 @@ class Coalesced:
         """Set when the newest run has ended, successfully or not."""
 
     async def __call__(self) -> None:
-        """Raises the error of a run that this caller started. If the run of another caller fails, this caller starts a new one."""
+        """Wait until a run that begins after this call has succeeded.
+
+        Raises the error of a run that this caller started. If the run of another caller fails, this caller starts a
+        new one.
+        """
         needed = self._begun + 1
         while self._succeeded < needed:
             newest = self._running
@@ -55,10 +67,11 @@ class Coalesced:
                 await self._run()
             elif self._begun >= needed:
                 await newest.wait()
-            elif not await self._ends(newest):
+            elif not await self._wait_for_earlier(newest):
                 await self._run()
 
     async def _run(self) -> None:
+        """Run the function once, and wake the callers that wait for this run."""
         self._begun += 1
         number = self._begun
         self._running = ended = asyncio.Event()
@@ -70,8 +83,8 @@ class Coalesced:
                 self._running = None
             ended.set()
 
-    async def _ends(self, running: asyncio.Event) -> bool:
-        """True if the run ended in time, or if another caller has started a newer one."""
+    async def _wait_for_earlier(self, running: asyncio.Event) -> bool:
+        """Wait briefly for an earlier run. Return True if it has ended, or another caller has started a newer one."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(PATIENCE):
                 await running.wait()

@@ -16,7 +16,10 @@ STORE = "/"
 
 
 class BackgroundObserver:
-    """Observes in the background, so that a slow or unreachable host delays only itself. One observation of each host runs at a time."""
+    """Observes in the background, so that a slow or unreachable host delays only itself.
+
+    One observation of each host runs at a time.
+    """
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
@@ -24,7 +27,7 @@ class BackgroundObserver:
 
     @property
     def tasks(self) -> frozenset[asyncio.Task[None]]:
-        """Observations that run, or have ended since the last `collect`."""
+        """The observations that run, or have ended since the last `collect`."""
         return frozenset(self._tasks.values())
 
     def observe_hosts(self, names: Iterable[str]) -> None:
@@ -42,16 +45,20 @@ class BackgroundObserver:
             self._start(STORE, self._observer.observe_backups)
 
     def _start(self, name: str, observe: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        if name not in self._tasks:
-            self._tasks[name] = asyncio.create_task(observe(), name=f"observe {name or 'the API'} of {self._observer.desired.name}")
+        """Start an observation, unless one with this name is under way."""
+        if name in self._tasks:
+            return
+        subject = name or "the API"
+        self._tasks[name] = asyncio.create_task(observe(), name=f"observe {subject} of {self._observer.desired.name}")
 
     def collect(self) -> None:
-        """Remove observations that have ended. Raises errors that they could not contain, such as a newer operator."""
-        for name in [name for name, task in self._tasks.items() if task.done()]:
+        """Remove the observations that have ended. Raises errors that they could not contain, such as `Fenced`."""
+        ended = [name for name, task in self._tasks.items() if task.done()]
+        for name in ended:
             self._tasks.pop(name).result()
 
     async def stop(self) -> None:
-        """Cancel all."""
+        """Cancel all observations, and wait until they have ended."""
         for task in self._tasks.values():
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)

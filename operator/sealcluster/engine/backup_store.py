@@ -1,4 +1,4 @@
-"""The cluster's folder in its S3 store: what was found there, and how to reach it."""
+"""Observes the cluster's folder in its S3 store, and knows how to reach it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ INTERVAL = 30.0
 
 
 class BackupStore:
-    """Observes the store. Its failures concern nothing else."""
+    """Remembers the backups that the store has. A failure of the store affects nothing but backups."""
 
     def __init__(self, backups: Backups, secrets: SecretCache) -> None:
         self._backups = backups
@@ -32,17 +32,21 @@ class BackupStore:
         """None until the store was observed, and for a cluster without one."""
 
     def due(self, desired: Desired) -> bool:
-        """True if it is time to observe the store."""
+        """Return True if it is time to observe the store. Forget its backups if the spec names another store."""
         if desired.spec.etcd.backup != self._settings:  # what is known is of another store
-            self._settings, self._observed_at, self.found = desired.spec.etcd.backup, float("-inf"), None
+            self._settings = desired.spec.etcd.backup
+            self._observed_at = float("-inf")
+            self.found = None
         return self._settings is not None and monotonic() - self._observed_at >= INTERVAL
 
     async def target(self, desired: Desired, cluster_id: str) -> BackupTarget:
-        """The cluster's own folder. Raises TerminalError SecretMissing."""
+        """Return the cluster's own folder with its credentials. Raises TerminalError SecretMissing."""
         backup = desired.spec.etcd.backup
         if backup is None:
-            raise TransientError("connecting to the S3 store: spec.etcd.backup was removed meanwhile", reason=Reason.BACKUP_FAILED)
-        secret, ca = str(backup.credentials_secret_ref.name), backup.ca_secret_ref
+            text = "connecting to the S3 store: spec.etcd.backup was removed meanwhile"
+            raise TransientError(text, reason=Reason.BACKUP_FAILED)
+        secret = str(backup.credentials_secret_ref.name)
+        ca = backup.ca_secret_ref
         return BackupTarget(
             endpoint=str(backup.endpoint).rstrip("/"),
             region=str(backup.region),
@@ -63,5 +67,11 @@ class BackupStore:
             self.found = BackupView(target.url, await self._backups.list(target))
         except SealError as error:
             before = self.found or BackupView()
-            problem = Problem(Reason.BACKUP_FAILED, error.message, remedy=error.remedy, terminal=False, housekeeping=True)
+            problem = Problem(
+                Reason.BACKUP_FAILED,
+                error.message,
+                remedy=error.remedy,
+                terminal=False,
+                housekeeping=True,
+            )
             self.found = replace(before, problem=problem)

@@ -1,4 +1,4 @@
-"""How much runs at the same time."""
+"""Limits how many observations and actions run at the same time."""
 
 from __future__ import annotations
 
@@ -10,18 +10,21 @@ from sealcluster.core.plan import Action
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Limits of one cluster."""
+    """The limits of concurrency for one cluster."""
 
     hosts: int = 50
     """Hosts that are observed or changed at the same time."""
     uploads: int = 4
     """Hosts that receive image content from this process at the same time."""
     downloads: int = 2000
-    """Hosts that download content from one another at the same time. All take part at once, because they serve one another only meanwhile."""
+    """Hosts that download content from one another at the same time.
+
+    All take part at once, because they serve one another only while they download.
+    """
 
 
 class Budgets:
-    """A semaphore for observations, one for uploads, one for downloads between hosts, and one for all other actions."""
+    """The semaphores for observations, for uploads, for downloads between hosts, and for all other actions."""
 
     def __init__(self, limits: Limits) -> None:
         self.observe = asyncio.Semaphore(limits.hosts)
@@ -30,7 +33,9 @@ class Budgets:
         self._other = asyncio.Semaphore(limits.hosts)
 
     def of(self, action: Action) -> asyncio.Semaphore:
-        """The budget of an action."""
+        """Return the semaphore that the action must hold while it runs."""
         if action.sources:
             return self._download
-        return self._upload if action.upload else self._other
+        if action.upload:
+            return self._upload
+        return self._other

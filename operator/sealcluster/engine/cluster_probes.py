@@ -23,15 +23,15 @@ log = logging.getLogger("sealcluster.engine")
 NODES_SETTLE = 60.0
 """Seconds after the last change of the ready nodes during which their kubelets may still ask for certificates."""
 REQUEST_CHECK_SECONDS = 300.0
-"""Time between looks for renewals. A kubelet waits 15 minutes for an answer before it asks again."""
+"""Time between checks for renewal requests. A kubelet waits 15 minutes for an answer before it asks again."""
 BLOCKER_CHECK_SECONDS = 120.0
-"""Time between looks for what would block planned drains."""
+"""Time between checks for what would block planned drains."""
 BLOCKER_CHECK_HOSTS = 10
-"""Hosts for which that is looked up."""
+"""Largest number of hosts whose planned drains are checked."""
 
 
 class ClusterProbes:
-    """Remembers when each of the costly questions was last asked."""
+    """Gathers the facts of the cluster's API, and remembers when each costly request was last made."""
 
     def __init__(self, known: Knowledge) -> None:
         self._known = known
@@ -46,16 +46,17 @@ class ClusterProbes:
         self._blockers_at = float("-inf")
 
     def forget(self) -> None:
-        """Look at the planned drains and at the add-ons again with the next observation."""
+        """Make the next observation read add-ons, local volumes and the blockers of planned drains again."""
         self._add_ons.forget()
         self._volumes.forget()
         self._blockers_at = float("-inf")
 
     async def facts(self) -> ClusterFacts:
-        """Observe the cluster."""
+        """Observe the cluster's API, and return its facts. They are empty while the cluster does not exist."""
         known = self._known
-        exists = known.pki is not None and known.control_plane_view().joined_control_plane
-        facts = await known.workload().facts() if exists else ClusterFacts()
+        facts = ClusterFacts()
+        if known.pki is not None and known.control_plane_view().joined_control_plane:
+            facts = await known.workload().facts()
         if not facts.reachable:
             return facts
         if known.state.hardened and self._requests_due(facts):
@@ -71,14 +72,23 @@ class ClusterProbes:
         return replace(facts, add_ons=await self._add_ons.observe(facts))
 
     def _requests_due(self, facts: ClusterFacts) -> bool:
-        """Kubelets ask for a certificate when they first start, and again months later. So this is True often only while nodes change."""
-        now, ready = monotonic(), frozenset(name for name, node in facts.nodes.items() if node.ready)
+        """Return True if it is time to list the certificate requests of kubelets.
+
+        Kubelets ask when they first start, and again months later. So the requests are listed often only while Nodes
+        change.
+        """
+        now = monotonic()
+        ready = frozenset(name for name, node in facts.nodes.items() if node.ready)
         if ready != self._ready_nodes:
-            self._ready_nodes, self._nodes_changed_at = ready, now
-        changing = len(ready) < len(facts.nodes) or now - self._nodes_changed_at < NODES_SETTLE
-        return changing or bool(self._known.cluster.serving_requests) or now - self._requests_at >= REQUEST_CHECK_SECONDS
+            self._ready_nodes = ready
+            self._nodes_changed_at = now
+        nodes_are_changing = len(ready) < len(facts.nodes) or now - self._nodes_changed_at < NODES_SETTLE
+        if nodes_are_changing or self._known.cluster.serving_requests:
+            return True
+        return now - self._requests_at >= REQUEST_CHECK_SECONDS
 
     async def _serving_requests(self) -> tuple[ServingRequest, ...]:
+        """Return the kubelets' requests for serving certificates, or the last known ones if listing them fails."""
         self._requests_at = monotonic()
         try:
             return await self._known.workload().serving_requests()
@@ -87,10 +97,14 @@ class ClusterProbes:
             return self._known.cluster.serving_requests
 
     def _joins_during_upgrade(self) -> bool:
+        """Return True if a control-plane host has yet to join while another one is outdated."""
         view = self._known.control_plane_view()
-        return not all(map(view.joined, view.control_plane)) and bool(view.updates.outdated_control_plane)
+        if all(view.joined(host) for host in view.control_plane):
+            return False
+        return bool(view.updates.outdated_control_plane)
 
     async def _kubeadm_version(self) -> str:
+        """Return the version in kubeadm's stored configuration as `ClusterFacts` keeps it: empty if it is unknown."""
         try:
             return await self._known.workload().kubeadm_version()
         except SealError as error:  # the next observation tries again
@@ -98,19 +112,24 @@ class ClusterProbes:
             return ""
 
     async def _drain_blockers(self, to_drain: Sequence[str]) -> dict[str, tuple[str, ...]]:
-        """What would block the planned drains, anew every few minutes: it takes a request for each pod."""
-        names, known, rules = to_drain[:BLOCKER_CHECK_HOSTS], self._known.cluster.drain_blockers, self._known.desired.spec.rollout.drain
-        if set(names) <= known.keys() and monotonic() - self._blockers_at < BLOCKER_CHECK_SECONDS:
-            return {name: known[name] for name in names}
+        """Return what would block the planned drains, by host.
+
+        The answer is reused for a few minutes, because it takes a request for each pod.
+        """
+        names = to_drain[:BLOCKER_CHECK_HOSTS]
+        last = self._known.cluster.drain_blockers
+        drain = self._known.desired.spec.rollout.drain
+        if set(names) <= last.keys() and monotonic() - self._blockers_at < BLOCKER_CHECK_SECONDS:
+            return {name: last[name] for name in names}
         self._blockers_at = monotonic()
         found = {}
         for name in names:
             try:
-                blockers = await self._known.workload().drain_blockers(name, force=rules.force, empty_dir=rules.delete_empty_dir_data)
+                api = self._known.workload()
+                found[name] = await api.drain_blockers(name, force=drain.force, empty_dir=drain.delete_empty_dir_data)
             except SealError as error:  # the drain itself reports it
                 log.info("looking for what would block the drain of %s: %s", name, error)
-                blockers = ()
-            found[name] = blockers
+                found[name] = ()
         return found
 
 

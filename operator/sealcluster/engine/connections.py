@@ -1,4 +1,7 @@
-"""How to reach each host: by the spec or, for a removed host, by its inventory entry; with credentials and accepted host keys."""
+"""Works out how to reach each host: its address, its credentials and the host keys to accept.
+
+The spec describes a host. For one that has left the spec, its inventory entry does.
+"""
 
 from __future__ import annotations
 
@@ -24,9 +27,10 @@ V = TypeVar("V")
 
 
 class SecretCache:
-    """Caches `Management.credentials` and `.text` for a few seconds, errors too: 2,000 hosts that share a Secret read it once.
+    """Caches `Management.credentials` and `.text` for a few seconds, errors too.
 
-    While the management API does not answer, the last values stay: hosts can be reached without it.
+    So 2,000 hosts that share a Secret read it once. While the management API does not answer, the last values stay:
+    hosts can be reached without it.
     """
 
     def __init__(self, management: Management) -> None:
@@ -34,11 +38,11 @@ class SecretCache:
         self._texts = _Cache[tuple[str, str, str], str](lambda place: management.text(*place))
 
     async def credentials(self, reference: str) -> Credentials:
-        """As in `Management`."""
+        """Return the SSH credentials in a Secret, from the cache if they are recent."""
         return await self._credentials.get(reference)
 
     async def text(self, kind: str, reference: str, key: str) -> str:
-        """As in `Management`."""
+        """Return the text under a key of a Secret or ConfigMap, from the cache if it is recent."""
         return await self._texts.get((kind, reference, key))
 
     def forget(self) -> None:
@@ -48,7 +52,7 @@ class SecretCache:
 
 
 class _Cache(Generic[K, V]):
-    """Values that were read less than CACHE_SECONDS ago. Concurrent requests for a value share one read."""
+    """Caches values for `CACHE_SECONDS`. Concurrent requests for a value share one read."""
 
     def __init__(self, read: Callable[[K], Awaitable[V]]) -> None:
         self._read = read
@@ -57,7 +61,7 @@ class _Cache(Generic[K, V]):
 
     async def get(self, key: K) -> V:
         """Return the value, or raise the error of its last read."""
-        while (known := self._known.get(key)) is None or monotonic() - known[0] > CACHE_SECONDS:
+        while not self._is_fresh(key):
             under_way = self._reading.get(key)
             if under_way is not None:
                 await under_way.wait()  # then check again: that reader may have been cancelled
@@ -67,15 +71,24 @@ class _Cache(Generic[K, V]):
                 self._known[key] = (monotonic(), await self._outcome(key))
             finally:
                 self._reading.pop(key).set()
-        if isinstance(known[1], SealError):
-            raise known[1]
-        return known[1]
+        _, outcome = self._known[key]
+        if isinstance(outcome, SealError):
+            raise outcome
+        return outcome
+
+    def _is_fresh(self, key: K) -> bool:
+        """Return True if the last read of this key began at most `CACHE_SECONDS` ago."""
+        if key not in self._known:
+            return False
+        read_at, _ = self._known[key]
+        return monotonic() - read_at <= CACHE_SECONDS
 
     def forget(self) -> None:
         """Read everything again at the next request."""
         self._known = {key: (float("-inf"), value) for key, (_, value) in self._known.items()}
 
     async def _outcome(self, key: K) -> V | SealError:
+        """Read a value, and return it or the error. After a transient error, the last definite outcome stays."""
         try:
             return await self._read(key)
         except TransientError as error:
@@ -85,15 +98,16 @@ class _Cache(Generic[K, V]):
             return error
 
 
-def _place(address: str, port: int) -> str:
-    """``address:port``."""
+def _address_with_port(address: str, port: int) -> str:
+    """Return ``address:port``, under which the key of a bastion is recorded."""
     return f"{address}:{port}"
 
 
 class FirstHostKeys:
-    """Host keys that were accepted on first use and are in no inventory entry: those of unclaimed hosts and of bastions.
+    """The keys of unclaimed hosts and of bastions that were trusted on first use. No inventory entry has them.
 
-    They go into the state record before anything else is done, so that a restart does not trust another key on "first use".
+    They go into the state record before anything else is done, so that a restart does not trust another key on
+    "first use".
     """
 
     def __init__(self, state: Callable[[], StateRecord]) -> None:
@@ -102,116 +116,144 @@ class FirstHostKeys:
         self._bastions: dict[str, str] = {}
 
     @property
-    def news(self) -> bool:
+    def has_unrecorded(self) -> bool:
         """True if a key has to be recorded."""
         return bool(self._hosts or self._bastions)
 
     def host(self, name: str, address: str, port: int) -> str | None:
-        """The known key of an unclaimed host at this address."""
+        """Return the known key of an unclaimed host at this address, or None."""
         for known in (self._state().first_keys.get(name), self._hosts.get(name)):
             if known is not None and (known.address, known.port) == (address, port):
                 return known.key
         return None
 
     def bastion(self, address: str, port: int) -> str | None:
-        """The known key of a bastion."""
-        where = _place(address, port)
+        """Return the known key of a bastion, or None."""
+        where = _address_with_port(address, port)
         return self._state().bastion_keys.get(where) or self._bastions.get(where)
 
     def learn(self, target: HostTarget, host_key: str, bastion_keys: Sequence[str], *, claimed: bool) -> None:
-        """Remember the keys that a host and its jump hosts showed, if this was their first use. An empty key means that there was no connection."""
-        first = not claimed and target.keys.trust_on_first_use and self.host(target.name, target.address, target.port) is None
-        if first and host_key:
-            self._hosts[target.name] = FirstKey(target.address, target.port, host_key)
+        """Remember the keys that a host and its jump hosts showed, if this was their first use.
+
+        An empty key means that there was no connection.
+        """
+        if not claimed and target.keys.trust_on_first_use:
+            is_first_use = self.host(target.name, target.address, target.port) is None
+            if is_first_use and host_key:
+                self._hosts[target.name] = FirstKey(target.address, target.port, host_key)
         jump = target.bastion
         for key in bastion_keys:
             assert jump is not None
-            if key and jump.keys.trust_on_first_use and self.bastion(jump.address, jump.port) is None:
-                self._bastions[_place(jump.address, jump.port)] = key
+            may_trust = bool(key) and jump.keys.trust_on_first_use
+            if may_trust and self.bastion(jump.address, jump.port) is None:
+                self._bastions[_address_with_port(jump.address, jump.port)] = key
             jump = jump.bastion
 
     def recorded(self, state: StateRecord, spec: SealClusterSpec) -> StateRecord:
-        """The state record with the new keys, without those of hosts that left the spec. Recorded keys are never replaced."""
-        waiting = {str(h.name) for h in spec.hosts} - state.inventory.keys()
-        hosts = {n: k for n, k in state.first_keys.items() if n in waiting}
-        for name, key in self._hosts.items():
-            known = hosts.get(name)
-            if name in waiting and (known is None or (known.address, known.port) != (key.address, key.port)):
-                hosts[name] = key
-        named = set(_bastions(spec))
-        bastions = {w: k for w, k in {**self._bastions, **state.bastion_keys}.items() if w in named}
-        return replace(state, first_keys=hosts, bastion_keys=bastions)
+        """Return the state record with the new keys, and without those of hosts that have left the spec.
 
-    def forget_news(self) -> None:
-        """The new keys are recorded."""
+        A recorded key is never replaced by another one from the same address.
+        """
+        unclaimed = {str(host.name) for host in spec.hosts} - state.inventory.keys()
+        host_keys = {name: key for name, key in state.first_keys.items() if name in unclaimed}
+        for name, key in self._hosts.items():
+            if name not in unclaimed:
+                continue
+            known = host_keys.get(name)
+            if known is None or (known.address, known.port) != (key.address, key.port):
+                host_keys[name] = key
+        in_spec = set(_bastions(spec))
+        all_bastion_keys = {**self._bastions, **state.bastion_keys}
+        bastion_keys = {where: key for where, key in all_bastion_keys.items() if where in in_spec}
+        return replace(state, first_keys=host_keys, bastion_keys=bastion_keys)
+
+    def mark_recorded(self) -> None:
+        """Forget the new keys, because the state record has them now."""
         self._hosts.clear()
         self._bastions.clear()
 
 
 def ssh_secrets(spec: SealClusterSpec, state: StateRecord) -> frozenset[str]:
-    """Names of the Secrets that are needed to reach the hosts of the spec and of the inventory."""
+    """Return the names of the Secrets that are needed to reach the hosts of the spec and of the inventory."""
     names = {entry.credentials_secret for entry in state.inventory.values()}
-    for ssh in (spec.ssh, *(effective_ssh(spec.ssh, host.ssh, host.port) for host in spec.hosts if host.ssh is not None)):
+    own_settings = [effective_ssh(spec.ssh, host.ssh, host.port) for host in spec.hosts if host.ssh is not None]
+    for ssh in (spec.ssh, *own_settings):
         jumps = (jump.credentials_secret_ref for jump in jump_hosts(ssh.bastion))
         references = (ssh.credentials_secret_ref, ssh.host_keys.known_hosts_secret_ref, *jumps)
         names |= {str(reference.name) for reference in references if reference is not None}
     return frozenset(names - {""})
 
 
-def remedy_for_swap(error: SealError, state: StateRecord, host: Host | None) -> str:
-    """What to do if another host of the cluster has answered in the place of this one; empty otherwise."""
+def remedy_for_swap(error: SealError, state: StateRecord, host: Host | None) -> str | None:
+    """Return what to do if another host of the cluster has answered in the place of this one, and otherwise None."""
     if host is None or not isinstance(error, HostKeyMismatch):
-        return ""
+        return None
     for other in state.inventory.values():
-        if other.name != host.name and other.host_key and fingerprint(other.host_key) == error.presented:
+        if other.name == host.name or not other.host_key:
+            continue
+        if fingerprint(other.host_key) == error.presented:
             return f"that is the key of {other.name}: set its address to {host.address}, and give {host.name} its own"
-    return ""
+    return None
 
 
 def _bastions(spec: SealClusterSpec) -> Iterable[str]:
-    for bastion in (spec.ssh.bastion, *(h.ssh.bastion for h in spec.hosts if h.ssh is not None)):
+    """Yield ``address:port`` of every jump host that the spec names."""
+    own_bastions = [host.ssh.bastion for host in spec.hosts if host.ssh is not None]
+    for bastion in (spec.ssh.bastion, *own_bastions):
         for jump in jump_hosts(bastion):
-            yield _place(str(jump.address), int(jump.port))
+            yield _address_with_port(str(jump.address), int(jump.port))
 
 
 class SecretReader(Protocol):
     """The part of `Management` that this module needs."""
 
     async def credentials(self, reference: str) -> Credentials:
-        """As in `Management`."""
+        """Return the SSH credentials in a Secret."""
         ...
 
     async def text(self, kind: str, reference: str, key: str) -> str:
-        """As in `Management`."""
+        """Return the text under a key of a Secret or ConfigMap."""
         ...
 
 
 async def target(
     desired: Desired, management: SecretReader, host: Host | None, entry: InventoryEntry | None, seen: FirstHostKeys
 ) -> HostTarget:
-    """Address, credentials and host keys for a host. Raises TerminalError SecretMissing.
+    """Return the address, the credentials and the accepted keys of a host. Raises TerminalError SecretMissing.
 
     Credentials are read each time, so that a changed Secret takes effect.
     """
     common = desired.spec.ssh
     if host is not None:
         settings = effective_ssh(common, host.ssh, host.port)
-        name, address = host.name, str(host.address)
+        name = host.name
+        address = str(host.address)
         reference = str(settings.credentials_secret_ref.name) if settings.credentials_secret_ref else ""
     else:
         assert entry is not None
         settings = effective_ssh(common, None, entry.port)
         settings = settings.model_copy(update={"user": entry.user})
-        name, address, reference = entry.name, entry.address, entry.credentials_secret
+        name = entry.name
+        address = entry.address
+        reference = entry.credentials_secret
     credentials = await management.credentials(reference)
-    become = settings.become.method is BecomeMethod.SUDO or (settings.become.method is BecomeMethod.AUTO and settings.user != "root")
-    credentials = replace(credentials, user=str(settings.user), become=become)
+    credentials = replace(credentials, user=str(settings.user), become=_needs_sudo(settings))
     port = int(settings.port)
-    keys = await _keys(settings, management, entry.host_key if entry else seen.host(str(name), address, port))
-    return HostTarget(name, address, port, credentials, keys, await _bastion(settings, management, credentials, seen))
+    pinned = entry.host_key if entry else seen.host(str(name), address, port)
+    keys = await _host_key_policy(settings, management, pinned)
+    bastion = await _bastion(settings, management, credentials, seen)
+    return HostTarget(name, address, port, credentials, keys, bastion)
 
 
-async def _keys(settings: SSHSettings, management: SecretReader, pinned: str | None) -> HostKeyPolicy:
+def _needs_sudo(settings: SSHSettings) -> bool:
+    """Return True if commands on the host run through sudo."""
+    if settings.become.method is BecomeMethod.AUTO:
+        return settings.user != "root"
+    return settings.become.method is BecomeMethod.SUDO
+
+
+async def _host_key_policy(settings: SSHSettings, management: SecretReader, pinned: str | None) -> HostKeyPolicy:
+    """Return which host keys to accept. `pinned` is the key that the host has shown before, if any."""
     known = None
     if settings.host_keys.known_hosts_secret_ref is not None:
         reference = settings.host_keys.known_hosts_secret_ref
@@ -219,14 +261,20 @@ async def _keys(settings: SSHSettings, management: SecretReader, pinned: str | N
     return HostKeyPolicy(settings.host_keys.policy is Policy.TRUST_ON_FIRST_USE, pinned or None, known)
 
 
-async def _bastion(settings: SSHSettings, management: SecretReader, hosts_own: Credentials, seen: FirstHostKeys) -> Bastion | None:
-    """The jump host next to the host, which refers to the one before it."""
+async def _bastion(
+    settings: SSHSettings,
+    management: SecretReader,
+    host_credentials: Credentials,
+    seen: FirstHostKeys,
+) -> Bastion | None:
+    """Return the jump host next to the host, which refers to the one before it; None without jump hosts."""
     reached = None
     for jump in jump_hosts(settings.bastion):
-        credentials = hosts_own
+        credentials = host_credentials
         if jump.credentials_secret_ref is not None:
             credentials = await management.credentials(str(jump.credentials_secret_ref.name))
         credentials = replace(credentials, user=str(jump.user), become=False)
         address, port = str(jump.address), int(jump.port)
-        reached = Bastion(address, port, credentials, await _keys(settings, management, seen.bastion(address, port)), reached)
+        keys = await _host_key_policy(settings, management, seen.bastion(address, port))
+        reached = Bastion(address, port, credentials, keys, reached)
     return reached

@@ -17,7 +17,7 @@ log = logging.getLogger("sealcluster.engine")
 ASK_AGAIN_SECONDS = 600.0
 """Time between two questions to an API server. Its metrics have megabytes, and an upgrade may wait for weeks."""
 RETRY_SECONDS = 60.0
-"""That time after a question without an answer."""
+"""Time until an API server that did not answer is asked again."""
 
 
 class DeprecatedApis:
@@ -33,16 +33,19 @@ class DeprecatedApis:
         names = hosts_to_ask(self._known.control_plane_view())
         self._answers = {name: self._answers.get(name) for name in names}
         self._due = {name: self._due.get(name, float("-inf")) for name in names}
-        due = [name for name in names if name in cluster.ready_control_plane and self._due[name] <= monotonic()]
+        ready = [name for name in names if name in cluster.ready_control_plane]
+        due = [name for name in ready if self._due[name] <= monotonic()]
         await asyncio.gather(*map(self._ask, due))
         return dict(self._answers)
 
     async def _ask(self, name: str) -> None:
+        """Ask the API server on one host, and add its answer to its earlier ones."""
         try:
             requested = await self._known.workload().deprecated_apis(name)
         except SealError as error:  # people are warned while a server has never answered
             log.info("reading the metrics of the API server on %s: %s", name, error)
             self._due[name] = monotonic() + RETRY_SECONDS
             return
-        self._answers[name] = requested | (self._answers.get(name) or frozenset())
+        earlier = self._answers.get(name) or frozenset()
+        self._answers[name] = requested | earlier
         self._due[name] = monotonic() + ASK_AGAIN_SECONDS

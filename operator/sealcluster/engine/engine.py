@@ -1,7 +1,8 @@
 """The reconcile loop of one cluster: observe, plan, run actions, report.
 
-Every phase plans on every pass, and an action starts as soon as its preconditions were observed. After an action, only the hosts that it
-changed are observed again. The engine keeps nothing in memory that it could not observe again after a crash.
+Every phase plans on every pass, and an action starts as soon as its preconditions were observed. After an action,
+only the hosts that it changed are observed again. The engine keeps nothing in memory that it could not observe again
+after a crash.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
 from sealcluster.engine.knowledge import still_observed
 from sealcluster.engine.observer import Observer
-from sealcluster.engine.planner import Planner
+from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.engine.polling import POLL, Pace, Polling
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.progress_deadline import ProgressDeadline
@@ -40,12 +41,19 @@ from sealcluster.rules.running_spec import spec_that_ran
 from sealcluster.status.report import Report, all_problems, make_report
 
 FAST_PASS = 0.1
-"""Seconds. A longer pass (thousands of hosts) is followed by a pause of the same length. Actions that end meanwhile share the next pass."""
+"""Seconds that a pass may take without a pause after it.
+
+A longer pass (thousands of hosts) is followed by a pause of the same length. Actions that end meanwhile share the
+next pass.
+"""
 LONGEST_PAUSE = 2.0
 """Seconds that this pause lasts at most."""
 
 SAME_PLANS = 5.0
-"""Seconds for which a pass holds while its actions run and no observation differs. Some decisions depend on time alone."""
+"""Seconds for which the plans of a pass stay valid while its actions run and no observation differs.
+
+The limit exists because some decisions depend on time alone.
+"""
 
 Listener = Callable[[Report], None]
 
@@ -64,12 +72,15 @@ class Engine:
         pace: Pace | None = None,
         phases: Sequence[Phase] = PHASES,
     ) -> None:
-        """`holder` identifies this operator in the state record. `pace` is shared by all engines of the process."""
+        """Wire the parts of the engine.
+
+        `holder` identifies this operator in the state record. `pace` is shared by all engines of the process.
+        """
         self._ports = ports
         self._state_store = StateStore(ports.management, holder)
         self._observer = Observer(desired, ports, Budgets(limits or Limits()), self._state_store)
         self._wanted = desired
-        self._returned = False
+        self._follows_running_spec = False
         """True while the observer has the spec that ran instead of the wanted one."""
         self._guard = RecordsGuard(self._observer)
         self._listener = listener
@@ -90,7 +101,10 @@ class Engine:
 
     # --- for callers -------------------------------------------------------------------------------------------
     def update(self, desired: Desired) -> None:
-        """Take a new generation or annotation, from the next pass on; a pause at once. Jobs that run on hosts go on."""
+        """Accept a new generation or annotation, which applies from the next pass on.
+
+        A pause applies at once. Jobs that run on hosts go on.
+        """
         old, self._wanted = self._wanted, desired
         if old == desired:
             return  # the event of our own status update
@@ -117,7 +131,7 @@ class Engine:
         await self._state_store.peek()
         await self._observer.observe_all()
         view = self._observer.view({})
-        for arch in sorted({view.arch_of(h) for h in view.hosts.values() if view.spec.images} - {""}):
+        for arch in _architectures_to_pull(view):
             try:
                 await self._resolver.resolve(arch)
             except SealError as error:  # an image that cannot be pulled is a problem of the plan, not its end
@@ -129,29 +143,32 @@ class Engine:
         if backups and self._observer.backup_store.due(self._observer.desired):
             await self._observer.observe_backups()
         plans = self._planner.plans(self._observer.view({}))
-        self._observer.to_drain = _drains(plans)
-        self._watch_gates(needed=any(action.gated for plan in plans.values() for action in plan.actions))
+        self._observer.to_drain = _hosts_to_drain(plans)
+        self._watch_gates(needed=any(action.gated for action in all_actions(plans)))
         if self._observer.to_drain or self._observer.gates.watching:
             await self._observer.observe_cluster()
         view = self._observer.view({})
         return make_report(view, self._planner.phases, _without_housekeeping(self._plans(view)), {}, {})
 
     async def run(self, until: Callable[[Report], bool] | None = None) -> Report:
-        """Work until `until` returns True (CLI), or for ever (operator). Raises Fenced if another operator takes over."""
+        """Reconcile until `until` returns True (CLI) or for ever (operator), and return the last report.
+
+        Raises Fenced if another operator has raised the fencing number.
+        """
+        name = self._observer.desired.name
+        watch_references = self._reference_watch.watch(self._failing_spec, self.wake)
         background = [
-            asyncio.create_task(task, name=f"{what} of {self._observer.desired.name}")
-            for what, task in (
-                ("reference watch", self._reference_watch.watch(self._failing_spec, self.wake)),
-                ("failure log", self._failure_log.run()),
-            )
+            asyncio.create_task(watch_references, name=f"reference watch of {name}"),
+            asyncio.create_task(self._failure_log.run(), name=f"failure log of {name}"),
         ]
         try:
-            await self._state_store.take_over(self._ports.new_id, self._accept)
+            await self._state_store.acquire(self._ports.new_id, self._accept)
             self._follow_wanted()
-            if self._wanted.retry and not self._wanted.keeps_annotations:  # the operator may have served its annotation long ago
+            # Only a command asks for a retry at its start: the operator may have served its annotation long ago.
+            if self._wanted.retry and not self._wanted.keeps_annotations:
                 self._observer.retried_at = self._ports.clock.now()
             await self._observer.observe_first()
-            self._resolver.forget_others()
+            self._resolver.forget_outdated()
             if until is not None:
                 self._until = until
             while True:
@@ -171,16 +188,20 @@ class Engine:
             await asyncio.gather(*background, return_exceptions=True)
             await self._scheduler.stop()
             await self._background.stop()
-            await self._resolver.release()
+            await self._resolver.free_content()
             if self._scheduler.fenced is None:
                 await self._failure_log.flush()
 
     async def close(self) -> tuple[Problem, ...]:
-        """Do what the phases leave to the end of a command, after `run`. Returns what has failed."""
-        failures, tried = self._observer.failures, set[str]()
-        for _ in range(CONFLICTS):  # an action that met a conflict is planned again, and the last conflict counts as a failure
+        """Run the actions that the phases leave to the end of a command, after `run`, and return what has failed."""
+        failures = self._observer.failures
+        tried: set[str] = set()
+        # An action that met a conflict is planned again, and the last conflict counts as a failure.
+        for _ in range(CONFLICTS):
             view = self._observer.view({})
-            actions = [a for phase in self._planner.phases.values() for a in phase.closing(view) if a.key not in failures]
+            actions: list[Action] = []
+            for phase in self._planner.phases.values():
+                actions.extend(action for action in phase.closing(view) if action.key not in failures)
             tried |= {action.key for action in actions}
             await self._scheduler.finish(view, actions)
             if self._scheduler.fenced is not None:
@@ -188,48 +209,67 @@ class Engine:
         return tuple(failure.problem for key, failure in failures.items() if key in tried)
 
     def _accept(self, record: StateRecord) -> StateRecord:
+        """Return the record with the approval in the annotations, and with the wanted spec as the accepted one."""
         desired = self._wanted
         record = with_approval(record, desired.annotations)
-        return record if desired.refused or desired.deleting else with_accepted(record, desired.spec)
+        if desired.refused or desired.deleting:
+            return record
+        return with_accepted(record, desired.spec)
 
     def _failing_spec(self) -> SealClusterSpec | None:
-        return self._observer.desired.spec if self._observer.failures or self._observer.problems else None
+        """Return the spec while an action fails or the records have a problem, and otherwise None."""
+        if self._observer.failures or self._observer.problems:
+            return self._observer.desired.spec
+        return None
 
     # --- one pass ----------------------------------------------------------------------------------------------
     def _follow_wanted(self) -> None:
         """Work towards the wanted spec, or towards the one that ran while a control-plane host is built with it."""
-        state, wanted = self._state_store.state, self._wanted
-        self._returned = state.ran.in_force
-        self._observer.desired = replace(wanted, spec=spec_that_ran(wanted.spec, state)) if self._returned else wanted
+        state = self._state_store.state
+        self._follows_running_spec = state.ran.in_force
+        if self._follows_running_spec:
+            self._observer.desired = replace(self._wanted, spec=spec_that_ran(self._wanted.spec, state))
+        else:
+            self._observer.desired = self._wanted
 
     def _plans(self, view: ClusterView) -> dict[str, PhasePlan]:
+        """Return the plan of each phase. Actions that the view's hold forbids wait in them."""
         return held(view, self._planner.phases, self._planner.plans(view))
 
     async def _decide(self) -> tuple[ClusterView, dict[str, PhasePlan], float]:
-        """The view and its plans, once the records were compared with the hosts, and when the work on them began."""
+        """Compare the records with the hosts, and plan. Start again whenever that changes the records.
+
+        Returns the view, its plans, and the monotonic time at which the work on them began.
+        """
         while True:
             # Observations from before a change of the spec say nothing about the new spec.
-            while self._changed.is_set() or self._returned != self._state_store.state.ran.in_force:
+            while self._changed.is_set() or self._follows_running_spec != self._state_store.state.ran.in_force:
                 self._changed.clear()
                 self._follow_wanted()
                 await self._polling.refresh()
                 await self._state_store.update(self._accept)
             began = monotonic()
-            self._resolver.forget_others()
+            self._resolver.forget_outdated()
             view = self._observer.view(self._scheduler.running)
             if await self._guard.review(view):
                 continue
-            plans, phases = self._plans(view), self._planner.phases
-            ready = (a for plan in plans.values() for a in plan.actions if not a.waiting_for and a.key not in view.failures)
-            if not await self._guard.record(view, [a for a in ready if not phases[a.phase].local]):
+            plans = self._plans(view)
+            view_is_outdated = await self._guard.record(view, self._imminent_work(view, plans))
+            if not view_is_outdated:
                 return view, plans, began
 
+    def _imminent_work(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> list[Action]:
+        """Return the actions that neither wait nor have failed, apart from those of local phases."""
+        ready = (action for action in all_actions(plans) if not action.waiting_for and action.key not in view.failures)
+        return [action for action in ready if not self._planner.phases[action.phase].local]
+
     async def _pass(self) -> Report:
+        """Plan, start actions and report. Then wait until there is a reason to plan again, and return the report."""
         view, plans, began = await self._decide()
         self._background.observe_backups()
         self._pace.count(self, len(view.hosts))
         self._scheduler.cancel(forbidden(view, self._planner.phases))
-        self._observer.to_drain = _drains(plans)
+        self._observer.to_drain = _hosts_to_drain(plans)
         self._watch_gates(needed=waits_at_gates(plans) and not view.spec.paused)
         self._scheduler.cancel_obsolete(view, plans)
         self._scheduler.start(view, plans)
@@ -248,34 +288,51 @@ class Engine:
             return report
         running = dict(self._scheduler.running)
         await self._wait(view, plans, report, monotonic() - began)
-        while self._holds(report, running):
+        while self._is_still_valid(report, running):
             await self._wait(view, plans, report, 0.0)
         return report
 
     def _watch_gates(self, *, needed: bool) -> None:
-        """Begin or end the looks at the gates. They end as soon as a host goes through, so that none counts for the next host."""
-        self._observer.gates.follow((self._observer.desired.spec.rollout.gates or ()) if needed else ())
+        """Begin or end the checks of the gates.
 
-    def _holds(self, report: Report, running: Mapping[str, Action]) -> bool:
-        """True if another pass would decide and report what this one did. `running`: the actions at its end."""
-        scheduler, view = self._scheduler, report.view
-        if self._changed.is_set():
-            return False
-        if report.running:
-            recent = monotonic() + POLL - view.monotonic <= SAME_PLANS
+        They end as soon as a host goes through, so that none of them counts for the next host.
+        """
+        if needed:
+            self._observer.gates.follow(self._observer.desired.spec.rollout.gates or ())
         else:
-            idle = report.ready and not running and self._observer.backup_store.found == view.backups
-            recent = idle and self._polling.only_health_since(view.monotonic)
-        return recent and (scheduler.running, scheduler.progress) == (running, report.notes) and still_observed(self._observer, view)
+            self._observer.gates.follow(())
+
+    def _is_still_valid(self, report: Report, running: Mapping[str, Action]) -> bool:
+        """Return True if another pass would decide and report what this one did. `running`: the actions at its end."""
+        if self._changed.is_set() or not self._is_recent(report, running):
+            return False
+        if self._scheduler.running != running or self._scheduler.progress != report.notes:
+            return False
+        return still_observed(self._observer, report.view)
+
+    def _is_recent(self, report: Report, running: Mapping[str, Action]) -> bool:
+        """Return True if the decisions that depend on time alone need not be made again yet."""
+        view = report.view
+        if report.running:
+            return monotonic() + POLL - view.monotonic <= SAME_PLANS
+        is_idle = report.ready and not running
+        if not is_idle or self._observer.backup_store.found != view.backups:
+            return False
+        return self._polling.only_health_since(view.monotonic)
 
     def _report(self, view: ClusterView, plans: dict[str, PhasePlan]) -> Report:
-        phases, running = self._planner.phases, self._scheduler.changing
+        """Return the report of a pass, with the problems of actions that have waited for too long."""
+        phases = self._planner.phases
+        running = self._scheduler.changing
         overdue = self._progress_deadline.exceeded(view, phases, plans, running, all_problems(view, plans))
         settling = self._polling.settling(view.monotonic)
         return make_report(view, phases, plans, running, self._scheduler.progress, settling=settling, overdue=overdue)
 
     async def _wait(self, view: ClusterView, plans: dict[str, PhasePlan], report: Report, cost: float) -> None:
-        """Wait until an action or observation ends, the desired state changes, or the next observation is due."""
+        """Wait until an action or observation ends, the desired state changes, or the next observation is due.
+
+        `cost` is the number of seconds that the pass took.
+        """
         interval = self._polling.interval(view, plans, report)
         happened = await self._scheduler.wait(self._changed, self._background.tasks, interval)
         if happened and cost > FAST_PASS:
@@ -289,10 +346,17 @@ class Engine:
 
 
 def _without_housekeeping(plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """What people see as the plan."""
+    """Return the plans as people see them: without housekeeping actions."""
     return {name: plan.without_housekeeping() for name, plan in plans.items()}
 
 
-def _drains(plans: Mapping[str, PhasePlan]) -> tuple[str, ...]:
-    """Hosts that these plans want to drain."""
-    return tuple(action.host for plan in plans.values() for action in plan.actions if action.drains)
+def _hosts_to_drain(plans: Mapping[str, PhasePlan]) -> tuple[str, ...]:
+    """Return the hosts that these plans want to drain."""
+    return tuple(action.host for action in all_actions(plans) if action.drains)
+
+
+def _architectures_to_pull(view: ClusterView) -> list[str]:
+    """Return the known architectures of the hosts, sorted; none if the spec has no images."""
+    if not view.spec.images:
+        return []
+    return sorted({view.arch_of(host) for host in view.hosts.values()} - {""})

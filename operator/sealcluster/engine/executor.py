@@ -1,4 +1,4 @@
-"""The only way to change anything on hosts, in the management plane or in the new cluster."""
+"""Carries out every change on hosts, in the management plane and in the new cluster."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import hashlib
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
@@ -26,21 +27,31 @@ from sealcluster.engine.state_store import StateStore
 from sealcluster.engine.upload_meter import UploadMeter
 from sealcluster.render.part_files import tar_files
 
-HOPELESS = 65
+PERMANENT_FAILURE = 65
 """Exit code of an installation of packages that another attempt will not mend."""
 FENCE = "fence"
 """Journal step that only shows a host our fencing number."""
 
 
 def fence_job(number: int) -> Job:
-    """Show a host a fencing number. The digest is a hash like all others, because job directories are named after its first characters."""
+    """Return the job that shows a host a fencing number.
+
+    Its digest is a hash like all others, because job directories are named after the first characters.
+    """
     return Job(FENCE, digest(FENCE, number), PutFiles(), timeout=60)
 
 
 class Executor:
-    """Implements `phases.Executor`: journal and fence around every change."""
+    """Implements `phases.Executor`. Every job is journalled on its host, and carries the fencing number."""
 
-    def __init__(self, observer: Observer, state_store: StateStore, management: Management, images: Images, backups: Backups) -> None:
+    def __init__(
+        self,
+        observer: Observer,
+        state_store: StateStore,
+        management: Management,
+        images: Images,
+        backups: Backups,
+    ) -> None:
         self._observer = observer
         self._state_store = state_store
         self._management = management
@@ -48,18 +59,19 @@ class Executor:
         self._backups = backups
         self._attempts: dict[tuple[str, str], int] = {}
         self._pieces: dict[str, Pieces] = {}
-        self._cutting = asyncio.Lock()
+        self._hashing = asyncio.Lock()
         self._plan: ClusterView | None = None
-        self._held: set[str] = set()
+        self._fenced_hosts: set[str] = set()
 
     def for_plan(self, view: ClusterView) -> Executor:
-        """The executor for one action that was planned on this view. Its hosts may have been observed again since."""
+        """Return the executor for one action that was planned on this view. Newer observations may exist."""
         own = copy.copy(self)  # they share the counter of attempts and the pieces
-        own._plan, own._held = view, set()
+        own._plan = view
+        own._fenced_hosts = set()
         return own
 
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
-        """Compare-and-swap of the state record."""
+        """Change the state record by compare-and-swap, and return the new one."""
         return await self._state_store.update(change)
 
     # --- hosts -------------------------------------------------------------------------------------------------
@@ -69,12 +81,13 @@ class Executor:
         if self._plan is not None and self._plan.hold is not None:
             # Another manager may be the right one. It must not be shut out, so we borrow the host's own number.
             seen = self._observer.facts.get(host)
+            borrowed = Fence(state.cluster_id, seen.fence if seen else 0)
             try:
-                return await self._run(host, job, Fence(state.cluster_id, seen.fence if seen else 0), reason)
+                return await self._run(host, job, borrowed, reason)
             except Fenced as error:
                 raise StateConflict(error.message) from error
         if job.step != FENCE:
-            await self._first_touch(host)
+            await self._fence_before_first_change(host)
         fence = self._observer.fence
         try:
             return await self._run(host, job, fence, reason)
@@ -85,6 +98,7 @@ class Executor:
             raise StateConflict(error.message) from error
 
     async def _run(self, host: str, job: Job, fence: Fence, reason: Reason) -> JobResult:
+        """Run a job under this fencing number, or attach to its running attempt. Raises JobFailed if it fails."""
         facts = self._observer.facts.get(host)
         running = facts.jobs.get(job.step) if facts else None
         port = self._observer.port(host)
@@ -93,83 +107,108 @@ class Executor:
             self._attempts[host, job.step] = running.attempt
             result = await port.run(attached, running.attempt, fence)
             if running.digest != job.digest:
-                raise TransientError(f"running {job.step}: an earlier run with other inputs has just ended", host=host, step=job.step)
+                text = f"running {job.step}: an earlier run with other inputs has just ended"
+                raise TransientError(text, host=host, step=job.step)
         else:
-            attempt = max(facts.attempts(job.step) if facts else 0, self._attempts.get((host, job.step), 0)) + 1
+            observed_attempts = facts.attempts(job.step) if facts else 0
+            started_attempts = self._attempts.get((host, job.step), 0)
+            attempt = max(observed_attempts, started_attempts) + 1
             self._attempts[host, job.step] = attempt
             result = await port.run(job, attempt, fence)
         if result.rc != 0:
-            raise _failed(host, job, result, reason)
+            raise _job_error(host, job, result, reason)
         return result
 
-    async def _first_touch(self, host: str) -> None:
-        """Shut out an older operator before our first change on a host, then check that nothing changed there since the plan.
+    async def _fence_before_first_change(self, host: str) -> None:
+        """Fence off an older operator before our first change on a host, and check that the plan still holds there.
 
-        That operator may have been suspended while we took over, and may have started something since then.
+        That operator may have been suspended while we raised the fencing number, and may have started something since.
         """
-        if host in self._held:
+        if host in self._fenced_hosts:
             return
         state = self._state_store.state
-        now = self._observer.facts.get(host)
-        known = self._plan.hosts.get(host) if self._plan is not None else None
-        seen = known.facts if known is not None else now
-        if seen is None or seen.owner is None or seen.owner.cluster_id != state.cluster_id or seen.fence >= state.fence:
+        current = self._observer.facts.get(host)
+        planned_on = current
+        if self._plan is not None and host in self._plan.hosts:
+            planned_on = self._plan.hosts[host].facts
+        if planned_on is None or planned_on.owner is None:
             return
-        if now is None or now.fence < state.fence:
-            now = await self.hold(host)
-        if now is None:
-            raise TransientError(f"observing {host} before the first change: it does not answer", reason=Reason.HOST_UNREACHABLE, host=host)
-        if _journal_and_jobs(now) != _journal_and_jobs(seen):
-            raise StateConflict(f"taking {host} over: an earlier operator has changed it meanwhile; it is observed again")
-        self._held.add(host)
+        is_ours = planned_on.owner.cluster_id == state.cluster_id
+        if not is_ours or planned_on.fence >= state.fence:
+            return
+        if current is None or current.fence < state.fence:
+            current = await self.hold(host)
+        if current is None:
+            text = f"observing {host} before the first change: it does not answer"
+            raise TransientError(text, reason=Reason.HOST_UNREACHABLE, host=host)
+        if _journal_and_jobs(current) != _journal_and_jobs(planned_on):
+            text = f"taking {host} over: an earlier operator has changed it meanwhile; it is observed again"
+            raise StateConflict(text)
+        self._fenced_hosts.add(host)
 
     async def install(self, host: str, installation: Installation) -> None:
-        """Install packages on a host that is not claimed yet. It has neither a journal nor a fence, and doing it twice does no harm."""
+        """Install packages on a host that is not claimed yet.
+
+        Such a host has neither a journal nor a fencing number, and installing twice does no harm.
+        """
         result = await self._observer.port(host).install(installation)
         if result.rc == 0:
             return
         packages = " ".join(installation.packages)
-        kind = TerminalError if result.rc == HOPELESS else TransientError
-        raise kind(
-            f"installing {packages} on {host}: {decisive_line(result.log)[:300] or f'exit code {result.rc}'}",
-            reason=Reason.HOST_CHANGE_FAILED, host=host, step="install-packages", exit_code=result.rc, output=result.log,
-            remedy=f"check the host's package repositories, or run this there yourself: {installation.manager} install {packages}",
-        )  # fmt: skip
+        command = f"{installation.manager} install {packages}"
+        cause = decisive_line(result.log)[:300] or f"exit code {result.rc}"
+        error_class = TerminalError if result.rc == PERMANENT_FAILURE else TransientError
+        raise error_class(
+            f"installing {packages} on {host}: {cause}",
+            reason=Reason.HOST_CHANGE_FAILED,
+            host=host,
+            step="install-packages",
+            exit_code=result.rc,
+            output=result.log,
+            remedy=f"check the host's package repositories, or run this there yourself: {command}",
+        )
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
-        """Send parts and blobs to the host's store."""
+        """Upload parts and blobs to the host's store, and return the number of bytes that were sent."""
         port = self._observer.port(host)
         slots = asyncio.Semaphore(port.parallel_sends)
         meter = UploadMeter(self._sizes(digests), progress, monotonic)
 
-        async def one(digest: str) -> int:
+        async def send_one(digest: str) -> int:
             async with slots, self._images.open_part(digest) as path:
                 meter.expect(digest, path.stat().st_size)
                 return await port.send(digest, path, self._state_store.state.cluster_id, partial(meter.stored, digest))
 
         async with asyncio.TaskGroup() as group:
-            tasks = [group.create_task(one(d)) for d in dict.fromkeys(digests)]
+            tasks = [group.create_task(send_one(digest)) for digest in dict.fromkeys(digests)]
         if progress is not None and tasks:
             progress("")  # the action goes on, and people would read the finished upload as its step
-        return sum(t.result() for t in tasks)
+        return sum(task.result() for task in tasks)
 
     def _sizes(self, digests: Sequence[str]) -> dict[str, int]:
         """Return the sizes of those parts and blobs that belong to an image. A snapshot of etcd belongs to none."""
-        images = (image for several in (*self._observer.images.values(), *self._observer.intermediate.values()) for image in several)
-        known = {part.digest: part.size for image in images for part in (*image.parts, *image.registry.blobs)}
+        known: dict[str, int] = {}
+        for image in chain(*self._observer.images.values(), *self._observer.intermediate.values()):
+            for part in (*image.parts, *image.registry.blobs):
+                known[part.digest] = part.size
         return {digest: known[digest] for digest in digests if digest in known}
 
     async def missing(self, host: str, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Return the digests that the host lacks."""
-        return await self._observer.port(host).missing(digests, tree) if digests else frozenset()
+        if not digests:
+            return frozenset()
+        return await self._observer.port(host).missing(digests, tree)
 
     async def pieces(self, digests: Sequence[str]) -> tuple[Pieces, ...]:
-        """Return the digests of the pieces of these parts. Each part is read once, although hundreds of hosts need it at the same time."""
-        async with self._cutting:
+        """Return the digests of the pieces of these parts.
+
+        Each part is read once, although hundreds of hosts need it at the same time.
+        """
+        async with self._hashing:
             for digest in digests:
                 if digest not in self._pieces:
                     async with self._images.open_part(digest) as path:
-                        self._pieces[digest] = await asyncio.to_thread(_cut, digest, path)
+                        self._pieces[digest] = await asyncio.to_thread(_hash_pieces, digest, path)
         return tuple(self._pieces[digest] for digest in digests)
 
     async def read_part(self, digest: str, wanted: Callable[[str], bool]) -> dict[str, bytes]:
@@ -201,10 +240,10 @@ class Executor:
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, then record that they exist."""
         await self._management.create_pki(pki)
-        await self._state_store.update(_pki_made)
+        await self._state_store.update(_with_pki_created)
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Replace the certificate authorities. Fails if another operator has taken over."""
+        """Replace the certificate authorities. Raises Fenced if another operator has raised the fencing number."""
         await self._state_store.outdate_backups()
         await self._management.replace_pki(pki)
 
@@ -218,13 +257,14 @@ class Executor:
         await self._management.save_kubeconfig(text)
 
     async def forget_host(self, host: str) -> None:
-        """Remove a released host from the state record."""
-        await self._state_store.update(lambda s: s.without_host(host))
+        """Delete a removed host from the state record."""
+        await self._state_store.update(lambda state: state.without_host(host))
 
     # --- the S3 store ----------------------------------------------------------------------------------------------
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
         """Encrypt this snapshot of the host and the records, and store them in the cluster's S3 store."""
-        observer, cluster_id = self._observer, self._state_store.state.cluster_id
+        observer = self._observer
+        cluster_id = self._state_store.state.cluster_id
         target = await observer.backup_store.target(observer.desired, cluster_id)
         async with observer.port(host).read_snapshot(snapshot.number, cluster_id) as database:
             await self._backups.save(target, records, snapshot, database)
@@ -242,43 +282,54 @@ class Executor:
         return self._observer.workload()
 
 
-def _cut(part: str, path: Path) -> Pieces:
+def _hash_pieces(part: str, path: Path) -> Pieces:
+    """Return the SHA-256 digest of each piece of a part's file."""
     with path.open("rb") as file:
         digests = tuple(hashlib.sha256(piece).hexdigest() for piece in iter(lambda: file.read(PIECE), b""))
     return Pieces(part, path.stat().st_size, digests)
 
 
 def _journal_and_jobs(facts: HostFacts) -> tuple[dict[str, JournalEntry], dict[str, JobFacts]]:
-    """Journal and jobs of a host, without our own fence step."""
-    return {k: v for k, v in facts.journal.items() if k != FENCE}, {k: v for k, v in facts.jobs.items() if k != FENCE}
+    """Return the journal and the jobs of a host, without the step that only shows a fencing number."""
+    journal = {step: entry for step, entry in facts.journal.items() if step != FENCE}
+    jobs = {step: job for step, job in facts.jobs.items() if step != FENCE}
+    return journal, jobs
 
 
-def _pki_made(record: StateRecord) -> StateRecord:
+def _with_pki_created(record: StateRecord) -> StateRecord:
     return replace(record, pki_created=True)
 
 
 def decisive_line(log: str) -> str:
-    """The line of a log that explains the failure: kubeadm's fatal checks, else the last line that is not advice."""
+    """Return the text in a log that explains a failure: kubeadm's fatal checks, else the last line but for advice."""
     lines = [line.strip() for line in log.splitlines() if line.strip() and "see the stack trace" not in line]
     fatal = [line for line in lines if line.startswith("[ERROR ")]
-    return "; ".join(fatal) or (lines[-1] if lines else "")
+    if fatal:
+        return "; ".join(fatal)
+    return lines[-1] if lines else ""
 
 
-def _failed(host: str, job: Job, result: JobResult, reason: Reason) -> JobFailed:
+def _job_error(host: str, job: Job, result: JobResult, reason: Reason) -> JobFailed:
+    """Return the error for a job that has failed. It has `reason`, unless the disk is full or our own script failed."""
+    remedy = ""
     if result.disk_full:
-        return JobFailed(
-            f"running {job.step} on {host}: the disk is full", reason=Reason.DISK_FULL, host=host, step=job.step,
-            exit_code=result.rc, output=result.log, unit=result.unit, unit_log=result.unit_log,
-            remedy="free disk space on the host; the step is retried by itself",
-        )  # fmt: skip
-    last = decisive_line(result.log)
+        cause = "the disk is full"
+        reason = Reason.DISK_FULL
+        remedy = "free disk space on the host; the step is retried by itself"
+    else:
+        cause = f"exit code {result.rc}"
+        if line := decisive_line(result.log):
+            cause += f": {line.strip()[:300]}"
+        if result.output.strip() == OWN_FAILURE:
+            reason = Reason.HOST_CHANGE_FAILED
     return JobFailed(
-        f"running {job.step} on {host}: exit code {result.rc}{': ' + last.strip()[:300] if last else ''}",
-        reason=Reason.HOST_CHANGE_FAILED if result.output.strip() == OWN_FAILURE else reason,
+        f"running {job.step} on {host}: {cause}",
+        reason=reason,
         host=host,
         step=job.step,
         exit_code=result.rc,
         output=result.log,
         unit=result.unit,
         unit_log=result.unit_log,
+        remedy=remedy,
     )

@@ -1,10 +1,11 @@
-"""What to ask of each host, by its role and by how far it has joined."""
+"""Decides which facts to gather from each host, by its role and by how far it has joined."""
 
 from __future__ import annotations
 
-from itertools import islice
+from itertools import chain, islice
 
 from sealcluster.api import Host, Reboot
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.key_files import SIGNING_FILES
@@ -18,76 +19,118 @@ from sealcluster.rules.load_balancer import balancer_targets
 from sealcluster.rules.preflight.checks import checked_ports, join_ports, member_ports
 
 MAX_PROBED = 100
-"""Hosts that want to join to which a control-plane host connects at each observation."""
+"""Largest number of joining hosts to which a control-plane host connects at each observation."""
 
 
 def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None) -> FactsQuery:
-    """What to ask of this host now."""
+    """Return the query for the next observation of this host."""
+    spec = known.desired.spec
     host = HostView(name, known.host_spec(name), known.state.inventory.get(name))
-    touched = host.entry is not None
-    checked = not touched or host.leaving or known.desired.deleting  # is it fit to join, is it clean enough to leave
-    balancers = balancer_targets(known.desired.spec) if touched and not host.is_control_plane else ()
-    etcd, certificates = touched and host.was_control_plane, touched and host.is_control_plane
-    ports = () if touched else checked_ports(known.desired.spec)
-    keys = ENCRYPTION_PATH if known.state.hardened else foreign_key_file(known.desired.spec, known.state)
-    files = (keys,) if etcd and keys else ()
-    authorities = SIGNING_FILES if etcd else ()
-    probe = (*_join_targets(known, host), *_joining_targets(known, host), *_address_targets(known, host))
+    in_inventory = host.entry is not None
+    # Preflight facts tell whether a host is fit to join, and whether it is clean enough to leave.
+    needs_preflight = not in_inventory or host.leaving or known.desired.deleting
+    has_balancer = in_inventory and not host.is_control_plane
+    has_etcd = in_inventory and host.was_control_plane
     return FactsQuery(
-        files=(*files, *authorities),
-        directories=known.desired.spec.kubeadm.patch_directories,
-        etcd=etcd,
-        certificates=certificates,
-        probe=probe,
-        balancers=balancers,
+        files=_key_files(known) if has_etcd else (),
+        directories=spec.kubeadm.patch_directories,
+        etcd=has_etcd,
+        certificates=in_inventory and host.is_control_plane,
+        probe=(*_control_plane_targets(known, host), *_joining_targets(known, host), *_endpoint_targets(known, host)),
+        balancers=balancer_targets(spec) if has_balancer else (),
         network=network,
-        ports=ports,
-        preflight=checked,
-        needs=Needs() if touched else needs_of(tuple(image for images in known.images.values() for image in images)) - USUAL,
+        ports=() if in_inventory else checked_ports(spec),
+        preflight=needs_preflight,
+        needs=Needs() if in_inventory else _unusual_needs(known),
         ssh_address=host.spec is not None and host.spec.only_for_ssh,
-        reboot=known.desired.spec.rollout.reboot is Reboot.IF_REQUIRED,
+        reboot=spec.rollout.reboot is Reboot.IF_REQUIRED,
     )
 
 
-def _join_targets(known: Knowledge, host: HostView) -> tuple[tuple[str, int], ...]:
-    """What a host that is not part of the cluster must reach to join. Thousands may ask, so this looks at the serving hosts only."""
+def _key_files(known: Knowledge) -> tuple[str, ...]:
+    """Return the paths of the files on a control-plane host that hold encryption keys or signing keys."""
+    encryption_file = ENCRYPTION_PATH if known.state.hardened else foreign_key_file(known.desired.spec, known.state)
+    if encryption_file:
+        return (encryption_file, *SIGNING_FILES)
+    return tuple(SIGNING_FILES)
+
+
+def _unusual_needs(known: Knowledge) -> Needs:
+    """Return what the images need of a host, apart from what preflight always checks."""
+    images = tuple(chain.from_iterable(known.images.values()))
+    return needs_of(images) - USUAL
+
+
+def _control_plane_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
+    """Return the addresses and ports of the control plane that this host must reach to join; none if it has joined.
+
+    Thousands of hosts may ask, so this looks at the serving hosts only.
+    """
     facts = known.observations[host.name].facts
-    joins = host.entry is None or (facts is not None and not facts.done(JOIN_JOB) and not facts.done(INIT_JOB))
-    if host.spec is None or host.leaving or not joins or not known.state.init.initialized:
-        return ()
+    is_unjoined = facts is not None and not _has_joined(facts)
+    joins = host.entry is None or is_unjoined
+    if host.spec is None or host.leaving:
+        return []
+    if not joins or not known.state.init.initialized:
+        return []
     ports = join_ports(known.desired.spec, control_plane=host.is_control_plane)
-    serving = sorted((known.cluster.ready_control_plane or {known.state.init.host}) - {host.name})
-    specs = (spec for spec in map(known.host_spec, serving) if spec is not None)
-    return tuple((address, port) for spec in specs if (address := _node_ip(known, spec)) for port in ports)
+    serving = known.cluster.ready_control_plane or {known.state.init.host}
+    targets: list[tuple[str, int]] = []
+    for name in sorted(serving - {host.name}):
+        spec = known.host_spec(name)
+        if spec is None:
+            continue
+        if address := _node_ip(known, spec):
+            targets.extend((address, port) for port in ports)
+    return targets
 
 
 def _node_ip(known: Knowledge, spec: Host) -> str:
+    """Return the node address of a host of the spec; empty while it is not known."""
     return HostView(spec.name, spec, known.state.inventory.get(spec.name), known.facts.get(spec.name)).node_ip
 
 
-def _joining_targets(known: Knowledge, host: HostView) -> tuple[tuple[str, int], ...]:
-    """What a serving control-plane host must reach on hosts that want to join, without those that we cannot reach either."""
-    if host.leaving or host.name not in {known.state.init.host, *known.cluster.ready_control_plane}:
-        return ()
-    joining = (h for h in known.desired.spec.hosts if str(h.name) != host.name and _may_join(known, str(h.name)))
-    return tuple(
-        (address, port)
-        for h in islice(joining, MAX_PROBED)
-        if (address := _node_ip(known, h))
-        for port in member_ports(known.desired.spec, control_plane=h.is_control_plane)
-    )
+def _joining_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
+    """Return the addresses and ports on joining hosts that this host must reach, if it serves the control plane.
+
+    Hosts that SealCluster cannot reach either are left out.
+    """
+    serving = {known.state.init.host, *known.cluster.ready_control_plane}
+    if host.leaving or host.name not in serving:
+        return []
+    others = (other for other in known.desired.spec.hosts if str(other.name) != host.name)
+    joining = (other for other in others if _may_join(known, str(other.name)))
+    targets: list[tuple[str, int]] = []
+    for other in islice(joining, MAX_PROBED):
+        if address := _node_ip(known, other):
+            ports = member_ports(known.desired.spec, control_plane=other.is_control_plane)
+            targets.extend((address, port) for port in ports)
+    return targets
 
 
-def _address_targets(known: Knowledge, host: HostView) -> tuple[tuple[str, int], ...]:
-    """Where another machine must not answer: the address that the control plane of a new cluster will have."""
+def _endpoint_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
+    """Return the address and port that the control plane of a new cluster will have. No machine may answer there."""
     endpoint = known.desired.spec.endpoint
-    new = host.entry is None and host.is_control_plane and not known.state.init.initialized
-    return ((str(endpoint.address), int(endpoint.port)),) if endpoint.address and new else ()
+    is_new_control_plane_host = host.entry is None and host.is_control_plane
+    if is_new_control_plane_host and not known.state.init.initialized and endpoint.address:
+        return [(str(endpoint.address), int(endpoint.port))]
+    return []
 
 
 def _may_join(known: Knowledge, name: str) -> bool:
-    """True for a host that is not part of the cluster. One that was not observed yet is new if it is not in the inventory."""
+    """Return True for a host that answers and has not joined.
+
+    A host that was not observed yet counts if it is not in the inventory.
+    """
     observation = known.observations.get(name)
-    if observation is None or (observation.facts is None and observation.error is None):
-        return name not in known.state.inventory
-    return observation.facts is not None and not (observation.facts.done(JOIN_JOB) or observation.facts.done(INIT_JOB))
+    if observation is not None:
+        if observation.facts is not None:
+            return not _has_joined(observation.facts)
+        if observation.error is not None:
+            return False
+    return name not in known.state.inventory
+
+
+def _has_joined(facts: HostFacts) -> bool:
+    """Return True if the host has joined the cluster or initialised it."""
+    return facts.done(JOIN_JOB) or facts.done(INIT_JOB)

@@ -1,4 +1,7 @@
-"""Writes failed steps to the Secret `<name>-evidence`. No decision depends on it, and it never delays an action."""
+"""Writes failed steps to the Secret `<name>-evidence`.
+
+No decision depends on that Secret, and writing it never delays an action.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +67,7 @@ class FailureLog:
                 await self._clock.sleep(PAUSE)
 
     async def flush(self) -> None:
-        """Write what is left, if that is quick."""
+        """Write the remaining failures, but give up after `FINAL_WRITE` seconds."""
         try:
             async with asyncio.timeout(FINAL_WRITE):
                 await self._write()
@@ -72,6 +75,7 @@ class FailureLog:
             log.warning("writing the failure log: %s", error or "it took too long")
 
     async def _write(self) -> None:
+        """Add the new failures to the Secret. If that fails or is cancelled, keep them for the next write."""
         writing, self._new = self._new, []
         if not writing:
             return

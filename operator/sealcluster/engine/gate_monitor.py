@@ -1,7 +1,8 @@
 """Reads `spec.rollout.gates` while a drain waits for nothing else.
 
-An object still says "healthy" until its controller notices that a host was away. So a gate opens only after it was healthy in every look for its
-`settle` time. That time begins anew for each host, with each change of a Node, and in a new operator.
+An object still says "healthy" until its controller notices that a host was away. So a gate opens only after it was
+healthy in every check for its `settle` time. That time begins anew for each host, with each change of a Node, and in
+a new operator.
 """
 
 from __future__ import annotations
@@ -17,13 +18,13 @@ from sealcluster.core.objects import Object, ObjectId, printable
 from sealcluster.core.ports import Workload
 from sealcluster.engine.async_utils import monotonic
 
-LOOK_SECONDS = 5.0
-"""Shortest time between two looks."""
+CHECK_SECONDS = 5.0
+"""Shortest time between two checks of the gates."""
 
 
 @dataclass
 class _Streak:
-    """The looks in a row in which all gates were healthy and no Node changed."""
+    """The checks in a row in which all gates were healthy and no Node changed."""
 
     since: float
     nodes: frozenset[object]
@@ -38,18 +39,18 @@ class _Watch:
     gates: tuple[Gate, ...]
     verdict: GateVerdict | None = None
     streak: _Streak | None = None
-    looked_at: float = float("-inf")
+    checked_at: float = float("-inf")
 
 
 class GateMonitor:
-    """Remembers the looks of the present wait, and nothing of earlier ones."""
+    """Remembers the checks of the present wait, and nothing of earlier ones."""
 
     def __init__(self) -> None:
         self._watch = _Watch(())
 
     @property
     def verdict(self) -> GateVerdict | None:
-        """The result of the last look; None if there was none in this wait."""
+        """The result of the last check; None if there was none in this wait."""
         return self._watch.verdict
 
     @property
@@ -58,26 +59,28 @@ class GateMonitor:
         return bool(self._watch.gates)
 
     def follow(self, gates: tuple[Gate, ...]) -> None:
-        """Watch these gates from now on. None end the wait."""
+        """Watch these gates from now on. An empty tuple ends the wait."""
         if gates != self._watch.gates:
             self._watch = _Watch(gates)
 
     async def observe(self, api: Workload, cluster: ClusterFacts) -> None:
-        """Look at the gates if that is due."""
-        watch = self._watch  # if the wait ends during this look, the result goes with it
+        """Check the gates if that is due, and update the verdict."""
+        watch = self._watch  # if the wait ends during this check, the result goes with it
         nodes = frozenset((node.uid, node.ready, node.unschedulable, node.boot_id) for node in cluster.nodes.values())
         if watch.streak is not None and watch.streak.nodes != nodes:
             watch.streak = watch.verdict = None
         began = monotonic()
-        if began - watch.looked_at < LOOK_SECONDS:
+        if began - watch.checked_at < CHECK_SECONDS:
             return
-        watch.looked_at = began
+        watch.checked_at = began
         found = await _read_all(api, watch.gates)
         if isinstance(found, GateVerdict):
-            watch.streak, watch.verdict = None, found
+            watch.streak = None
+            watch.verdict = found
             return
-        watch.streak = watch.streak or _Streak(monotonic(), nodes)
-        watch.verdict = GateVerdict(watch.gates, _unsettled(watch.gates, found, watch.streak, began))
+        if watch.streak is None:
+            watch.streak = _Streak(monotonic(), nodes)
+        watch.verdict = _judge_healthy_gates(watch.gates, found, watch.streak, began)
 
 
 async def _read_all(api: Workload, gates: tuple[Gate, ...]) -> list[Sequence[Object]] | GateVerdict:
@@ -88,18 +91,28 @@ async def _read_all(api: Workload, gates: tuple[Gate, ...]) -> list[Sequence[Obj
         try:
             listed = await api.list_objects(gate.api_version, gate.kind, gate.namespace or "", gate.selector or "")
         except SealError as error:
-            return GateVerdict(gates, f"{name}, which cannot be read: {printable(error.message)}", unhealthy=True, mistake=True)
+            awaited = f"{name}, which cannot be read: {printable(error.message)}"
+            return GateVerdict(gates, awaited, unhealthy=True, mistake=True)
         objects = [each for each in listed if gate.name in (None, each["metadata"]["name"])]
         if not objects:
-            return GateVerdict(gates, f"{name}, which selects nothing: there is no {selection(gate)}", unhealthy=True, mistake=True)
+            awaited = f"{name}, which selects nothing: there is no {selection(gate)}"
+            return GateVerdict(gates, awaited, unhealthy=True, mistake=True)
         if fault := first_unhealthy(gate, objects):
             return GateVerdict(gates, f"{name}: {fault}", unhealthy=True)
         found.append(objects)
     return found
 
 
-def _unsettled(gates: tuple[Gate, ...], found: Sequence[Sequence[Object]], streak: _Streak, now: float) -> str:
-    """Note the heartbeats, and return what healthy gates still wait for; empty if they are open."""
+def _judge_healthy_gates(
+    gates: tuple[Gate, ...],
+    found: Sequence[Sequence[Object]],
+    streak: _Streak,
+    now: float,
+) -> GateVerdict:
+    """Return the verdict on gates whose objects are all healthy, and note their first heartbeats in the streak.
+
+    The gates open once they have been healthy for their `settle` time and every heartbeat has changed.
+    """
     awaited = []
     for number, (gate, objects) in enumerate(zip(gates, found, strict=True)):
         if now - streak.since < duration(gate.settle).total_seconds():
@@ -108,6 +121,9 @@ def _unsettled(gates: tuple[Gate, ...], found: Sequence[Sequence[Object]], strea
             continue
         for each in objects:
             beat = value_at(each, gate.heartbeat)
-            if streak.heartbeats.setdefault((number, ObjectId.of(each)), beat) == beat:
+            first_beat = streak.heartbeats.setdefault((number, ObjectId.of(each)), beat)
+            if first_beat == beat:
                 awaited.append(f"{gate_name(number)}: {ObjectId.of(each)} has not changed its {gate.heartbeat} yet")
-    return next(iter(awaited), "")
+    if awaited:
+        return GateVerdict(gates, awaited[0])
+    return GateVerdict(gates)

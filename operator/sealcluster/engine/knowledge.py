@@ -1,4 +1,7 @@
-"""What the engine remembers of one cluster, and the views that it makes of that. All of it can be lost at any time: it is observed again."""
+"""Holds what the engine remembers of one cluster, and makes views of it.
+
+All of it can be lost at any time: it is observed again.
+"""
 
 from __future__ import annotations
 
@@ -66,8 +69,10 @@ class Knowledge:
     secrets: SecretCache = field(init=False)
     first_keys: FirstHostKeys = field(init=False)
     backup_store: BackupStore = field(init=False)
-    _hosts: tuple[int, dict[str, Host]] = (0, {})
-    """The spec's hosts by name, and the identity of the spec that they are of."""
+    _hosts: dict[str, Host] = field(default_factory=dict)
+    """The spec's hosts by name."""
+    _indexed_spec_id: int = 0
+    """The `id` of the spec that `_hosts` was made from."""
 
     def __post_init__(self) -> None:
         self.secrets = SecretCache(self.ports.management)
@@ -75,11 +80,12 @@ class Knowledge:
         self.backup_store = BackupStore(self.ports.backups, self.secrets)
 
     def host_spec(self, name: str) -> Host | None:
-        """The host in the spec, without a walk over 2,000 of them each time."""
+        """Return the host in the spec, or None. An index avoids a walk over 2,000 hosts each time."""
         spec = self.desired.spec
-        if self._hosts[0] != id(spec):
-            self._hosts = (id(spec), {str(h.name): h for h in spec.hosts})
-        return self._hosts[1].get(name)
+        if self._indexed_spec_id != id(spec):
+            self._hosts = {str(host.name): host for host in spec.hosts}
+            self._indexed_spec_id = id(spec)
+        return self._hosts.get(name)
 
     @property
     def state(self) -> StateRecord:
@@ -92,29 +98,37 @@ class Knowledge:
         return ObservedFacts(self.observations)
 
     def names(self) -> tuple[str, ...]:
-        """Every host of the spec and of the inventory."""
-        return tuple(dict.fromkeys([*(str(h.name) for h in self.desired.spec.hosts), *self.state.inventory]))
+        """Return the names of all hosts of the spec, and then of those that only the inventory has."""
+        in_spec = [str(host.name) for host in self.desired.spec.hosts]
+        return tuple(dict.fromkeys([*in_spec, *self.state.inventory]))
 
     def workload(self, *, on_record: bool = False) -> Workload:
-        """The new cluster's API, through its joined control-plane hosts, and at the control plane's own address.
+        """Return a client of the cluster's API, through its joined control-plane hosts and its own address.
 
-        `on_record`: through those of the inventory, for when no host was observed yet.
+        With `on_record`, it uses the control-plane hosts of the inventory, for when no host was observed yet.
         """
         port = int(self.desired.spec.endpoint.port)
         view = self.control_plane_view()
         foreign = foreign_members(view)
-        claimed = (h for h in view.hosts.values() if h.entry is not None and h.was_control_plane)
-        hosts = [h for h in (claimed if on_record else view.joined_control_plane) if h.name not in foreign]
-        endpoints = [ApiServer(h.name, h.api_address, port, self._ssh_way(h, h.node_ip)) for h in hosts]
+        if on_record:
+            candidates = [host for host in view.hosts.values() if host.entry is not None and host.was_control_plane]
+        else:
+            candidates = list(view.joined_control_plane)
+        hosts = [host for host in candidates if host.name not in foreign]
+        endpoints = [ApiServer(host.name, host.api_address, port, self._ssh_way(host, host.node_ip)) for host in hosts]
         address = self.desired.spec.endpoint.address
-        serving = next((h for h in hosts if h.facts is not None and h.facts.units.get(ADDRESS_UNIT) == "active"), None)
+        serving = next(filter(_runs_address_unit, hosts), None)
         if address and serving is not None:
             endpoints.append(ApiServer("", str(address), port, self._ssh_way(serving, str(address))))
         assert self.pki is not None
-        return self.ports.workloads.open(f"{self.desired.namespace}/{self.desired.name}", endpoints, view.server_name, self.pki)
+        cluster = f"{self.desired.namespace}/{self.desired.name}"
+        return self.ports.workloads.open(cluster, endpoints, view.server_name, self.pki)
 
     def _ssh_way(self, host: HostView, address: str) -> SshWay | None:
-        """The way to this address through the host. There is none while SSH fails: only observations try again, with their pauses."""
+        """Return the way to this address through an SSH tunnel to the host.
+
+        It is None while SSH fails: only observations try again, with their backoff.
+        """
         observation = self.observations.get(host.name)
         if observation is not None and observation.error is not None:
             return None
@@ -125,7 +139,7 @@ class Knowledge:
         return SshWay(reach, address)
 
     def network_verdict(self) -> NetworkVerdict:
-        """Return whether the network works on the hosts that are at work now."""
+        """Return whether the pod network works on the hosts that are in service now."""
         if not self.api_observed:  # the first probes are under way, and an empty list of Nodes would discard them
             return NetworkVerdict()
         self.network.follow(self.desired.spec, self.state, self.cluster, built_in=self.has_built_in_network())
@@ -133,30 +147,39 @@ class Knowledge:
 
     def has_built_in_network(self) -> bool:
         """Return True if the built-in Flannel was applied. The records tell that before any image is loaded."""
-        spec, state = self.desired.spec, self.state
+        spec = self.desired.spec
+        state = self.state
         images = next(iter(self.images.values()), ())
         networks = [image for image in images if recipe_of(image) and is_pod_network(spec, image)]
-        names = {image.name for image in networks if not is_add_on(spec, image)}  # Cilium is judged like any other network
-        names |= {name for name, record in state.images.items() if record.recipe and record.ref.startswith(f"{FLANNEL}:")}
+        # The built-in Cilium is an add-on, and is judged like any other network.
+        names = {image.name for image in networks if not is_add_on(spec, image)}
+        for name, image_record in state.images.items():
+            if image_record.recipe and image_record.ref.startswith(f"{FLANNEL}:"):
+                names.add(name)
         applied = {name for name, record in state.guests.items() if record.rc == 0}
         return any(spec.image(name) is not None for name in names & applied)
 
     def control_plane_view(self) -> ClusterView:
-        """A view of the control-plane hosts alone: each of thousands of joins asks for it."""
+        """Return a view of the control-plane hosts alone. It is cheap enough for each of thousands of joins."""
         names = {name for name, entry in self.state.inventory.items() if "control-plane" in entry.roles}
-        names |= {str(h.name) for h in self.desired.spec.hosts if h.is_control_plane}
+        names |= {str(host.name) for host in self.desired.spec.hosts if host.is_control_plane}
         return self.view({}, tuple(name for name in self.names() if name in names))
 
     def view(self, running: Mapping[str, Action], names: tuple[str, ...] | None = None) -> ClusterView:
-        """Everything known now, immutable. `running`: the running actions by queue. `names`: only these hosts."""
+        """Return an immutable view of everything that is known now.
+
+        `running` has the running actions by queue. With `names`, the view has only these hosts, and no verdict on the
+        pod network.
+        """
         now = monotonic()
+        host_names = self.names() if names is None else names
         return ClusterView(
             name=self.desired.name,
             namespace=self.desired.namespace,
             generation=self.desired.generation,
             spec=self.desired.spec,
             state=self.state,
-            hosts={name: _host_view(self, name, now) for name in (self.names() if names is None else names)},
+            hosts={name: _host_view(self, name, now) for name in host_names},
             images=dict(self.images),
             intermediate=dict(self.intermediate),
             destinations=dict(self.destinations),
@@ -191,23 +214,35 @@ class Knowledge:
 
 
 def still_observed(known: Knowledge, view: ClusterView) -> bool:
-    """True if records, hosts and the cluster's API are as in this view, and nothing waits for another attempt."""
-    now = known.state, known.cluster, known.pki, known.problems, known.images
-    if known.failures or now != (view.state, view.cluster, view.pki, view.problems, view.images):
+    """Return True if records, hosts and the cluster's API are as in this view, and no action waits for a retry."""
+    current = (known.state, known.cluster, known.pki, known.problems, known.images)
+    in_view = (view.state, view.cluster, view.pki, view.problems, view.images)
+    if known.failures or current != in_view:
         return False
     if known.network_verdict() != view.network or known.gates.verdict != view.gates:
         return False
     return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in known.observations.items())
 
 
+def _runs_address_unit(host: HostView) -> bool:
+    """Return True if the service that provides the control plane's own address is active on the host."""
+    return host.facts is not None and host.facts.units.get(ADDRESS_UNIT) == "active"
+
+
 def _same_host(seen: Observation, host: HostView) -> bool:
+    """Return True if the last observation of a host says the same as its view."""
     if seen.facts is None or host.facts is None or seen.facts is host.facts:
         return (seen.facts, seen.error, seen.failures) == (host.facts, host.error, host.failures)
     return replace(seen.facts, skew=host.facts.skew) == host.facts  # every measurement of the skew differs a little
 
 
 def _host_view(known: Knowledge, name: str, now: float) -> HostView:
+    """Return the view of one host, with the monotonic times of its observation turned into durations."""
     observation = known.observations.get(name) or Observation()
+    etcd_down_for = 0.0
+    if observation.etcd_down is not None:
+        first_down, last_down = observation.etcd_down
+        etcd_down_for = last_down - first_down
     return HostView(
         name=name,
         spec=known.host_spec(name),
@@ -224,7 +259,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         failures=observation.failures,
         unreachable_for=now - observation.unreachable_since if observation.error is not None else 0.0,
         unchanged_for={manifest: last - first for manifest, (_, first, last) in observation.manifests.items()},
-        etcd_down_for=observation.etcd_down[1] - observation.etcd_down[0] if observation.etcd_down else 0.0,
+        etcd_down_for=etcd_down_for,
         node_missing=observation.node_missing,
         node_missing_for=now - observation.node_missing_since if observation.node_missing else 0.0,
         node_replaced=observation.node_replaced,
@@ -232,7 +267,11 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
 
 
 def _valid_facts(known: Knowledge, name: str, observation: Observation) -> HostFacts | None:
-    """Ignores facts from an address that the host no longer has, and the journal of a host that belongs to another cluster."""
+    """Return the observed facts of a host, as far as they apply to this cluster.
+
+    Facts from an address that the host no longer has are ignored. So are the journal, the jobs, etcd, the certificates
+    and the parts of a host that belongs to another cluster.
+    """
     facts = observation.facts
     if facts is None or observation.facts_from != _address(known, name):
         return None
@@ -242,7 +281,11 @@ def _valid_facts(known: Knowledge, name: str, observation: Observation) -> HostF
 
 
 def _address(known: Knowledge, name: str) -> tuple[str, int]:
-    spec, entry = known.host_spec(name), known.state.inventory.get(name)
+    """Return the SSH address and port of a host, from the spec or else the inventory; empty if neither has it."""
+    spec = known.host_spec(name)
+    entry = known.state.inventory.get(name)
     if spec is not None:
         return str(spec.address), int(spec.port or known.desired.spec.ssh.port)
-    return (entry.address, entry.port) if entry is not None else ("", 0)
+    if entry is not None:
+        return entry.address, entry.port
+    return "", 0

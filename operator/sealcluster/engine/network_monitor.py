@@ -1,10 +1,11 @@
-"""Decides which host probes the pod network when, and remembers the outcomes until `core.pod_network` can judge them."""
+"""Decides which host probes the pod network when, and remembers the outcomes for `core.pod_network` to judge."""
 
 from __future__ import annotations
 
 import ipaddress
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.facts import ClusterFacts, HostFacts
@@ -14,7 +15,7 @@ from sealcluster.core.pod_network import Finding, NetworkEvidence, NetworkVerdic
 from sealcluster.core.state import StateRecord
 
 ROUTINE = 40.0
-"""Seconds after which the next observation of a host includes a probe, and after which the API's objects are read again."""
+"""Seconds after which a host's next observation includes a probe, and the API's objects are read again."""
 RECHECK = 1.0
 """Seconds between probes of a host whose last one failed, in a network that has worked."""
 RECHECK_STARTING = 0.5
@@ -42,7 +43,7 @@ class _Streak:
     count: int = 0
     lasting: bool = False
     passed: bool = False
-    """True if a crashing pod was ready at the last look. It is so for a moment after each restart."""
+    """True if a crashing pod was ready at the last observation. It is so for a moment after each restart."""
 
 
 @dataclass(slots=True)
@@ -62,7 +63,8 @@ class _Host:
     def cut_off_since(self) -> float:
         """Return since when none of its probes of other hosts has been answered; minus infinity if one is."""
         remote = [finding for finding in self.findings if finding.destination]
-        if not remote or any(finding.outcome not in (Outcome.SILENT, Outcome.UNROUTED) for finding in remote):
+        all_unanswered = all(finding.outcome in (Outcome.SILENT, Outcome.UNROUTED) for finding in remote)
+        if not remote or not all_unanswered:
             return float("-inf")
         return max(self.streaks[finding.address].since for finding in remote)
 
@@ -75,8 +77,20 @@ class Probe:
     targets: Mapping[str, tuple[Target, str]]
 
 
+class _Inputs(NamedTuple):
+    """What decides on which hosts the network should work."""
+
+    spec: SealClusterSpec
+    state: StateRecord
+    cluster: ClusterFacts
+    built_in: bool
+
+
 class NetworkMonitor:
-    """The evidence of one cluster. Like all observations, it can be lost at any time. Times are monotonic seconds."""
+    """Collects the evidence on one cluster's pod network.
+
+    Like all observations, it can be lost at any time. Times are monotonic seconds.
+    """
 
     __slots__ = (
         "_established", "_hosts", "_inputs", "_objects", "_objects_at", "_places", "_pods", "_probed_at", "_ring",
@@ -87,8 +101,8 @@ class NetworkMonitor:
         self.changing = False
         """True while the engine changes the cluster, and shortly after."""
         self.conclusive = False
-        """True for a command that looks once: it takes a probe's own repetitions as proof."""
-        self._inputs: tuple[SealClusterSpec, StateRecord, ClusterFacts, bool] | None = None
+        """True for a command that observes once: it takes a probe's own repetitions as proof."""
+        self._inputs: _Inputs | None = None
         self._ring: list[str] = []
         """The hosts whose network should work, in the order in which they choose their peers."""
         self._places: dict[str, int] = {}
@@ -97,169 +111,213 @@ class NetworkMonitor:
         self._objects_at = self._probed_at = float("-inf")
         self._pods: dict[tuple[str, str], _Streak] = {}
         self._established = False
+        """True once the network was seen to work, until a host is added or changes."""
         self._verdict: NetworkVerdict | None = None
 
     def follow(self, spec: SealClusterSpec, state: StateRecord, cluster: ClusterFacts, *, built_in: bool) -> None:
         """Take the present spec, records and Nodes, which decide whose network should work."""
-        inputs, before = (spec, state, cluster, built_in), self._inputs
+        before = self._inputs
+        inputs = _Inputs(spec, state, cluster, built_in)
         if before is not None and all(new is old for new, old in zip(inputs, before, strict=True)):
             return
-        self._inputs, self._verdict = inputs, None
-        if before is not None and before[1].restore != state.restore:
+        self._inputs = inputs
+        self._verdict = None
+        if before is not None and before.state.restore != state.restore:
             self._forget_probes()
-        if before is not None and before[3] != built_in:
+        if before is not None and before.built_in != built_in:
             self._established = False
-        ring = sorted(_hosts_at_work(spec, state, cluster))
-        if ring != self._ring:
-            self._established = self._established and self._places.keys() >= set(ring)
-            for name in self._places.keys() - set(ring):
-                self._forget_probe(name)
-            self._ring, self._places = ring, {name: place for place, name in enumerate(ring)}
+        ring = sorted(_hosts_in_service(spec, state, cluster))
+        if ring == self._ring:
+            return
+        if not self._places.keys() >= set(ring):  # the network has yet to work on a new host
+            self._established = False
+        for name in self._places.keys() - set(ring):
+            self._forget_probe(name)
+        self._ring = ring
+        self._places = {name: place for place, name in enumerate(ring)}
 
     def _forget_probes(self) -> None:
+        """Forget the outcomes of all probes, and the network's objects."""
         for name in self._hosts:
             self._forget_probe(name)
-        self._objects, self._pods, self._established = None, {}, False
+        self._objects = None
+        self._pods = {}
+        self._established = False
 
     def _forget_probe(self, name: str) -> None:
+        """Forget the outcome of one host's probe, but not its identity and addresses."""
         if (host := self._hosts.get(name)) is not None:
             self._hosts[name] = _Host(host.identity, host.addresses, host.changed_at)
 
     # --- the API's objects -------------------------------------------------------------------------------------
     def objects_due(self, now: float) -> bool:
         """Return True if the next observation of the cluster's API has to read the network's objects."""
-        if self._inputs is None or not self._inputs[2].nodes:
+        if self._inputs is None or not self._inputs.cluster.nodes:
             return False
         age = now - self._objects_at
         if self._objects is None or self.conclusive:
             return True
         if age < len(self._ring) / NODES_PER_SECOND:
             return False
-        unsettled = not self._established or bool(self._pods) or any(self._suspects())
-        return unsettled or (age >= ROUTINE and self._probed_at > self._objects_at)
+        if not self._established or self._pods or any(self._suspects()):
+            return True
+        return age >= ROUTINE and self._probed_at > self._objects_at
 
     def saw_objects(self, objects: NetworkObjects, now: float) -> None:
-        """Take the network's objects, as they were at `now`."""
+        """Record the network's objects as they were at `now`, and count the failures of its pods."""
         assert self._inputs is not None
-        self._objects, self._objects_at, self._verdict = objects, now, None
-        patience = {(pod.daemon_set, pod.node): self._patience_with(pod) for pod in objects.unready_pods if self._counts(pod)}
-        if is_missing(objects, built_in=self._inputs[3]):
-            patience[_MISSING] = PATIENCE
+        self._objects = objects
+        self._objects_at = now
+        self._verdict = None
+        patience_by_pod = {}
+        for pod in objects.unready_pods:
+            if self._should_be_ready(pod):
+                patience_by_pod[pod.daemon_set, pod.node] = self._patience if pod.error else PATIENCE_WITHOUT_ERROR
+        if is_missing(objects, built_in=self._inputs.built_in):
+            patience_by_pod[_MISSING] = PATIENCE
         for key, streak in list(self._pods.items()):
-            if key not in patience and (streak.passed or not self._established):
+            is_ready = key not in patience_by_pod
+            has_recovered = is_ready and (streak.passed or not self._established)
+            if has_recovered:
                 del self._pods[key]
-            streak.passed = key not in patience
-        for key, seconds in patience.items():
-            self._failed(self._pods.setdefault(key, _Streak(now)), now, seconds)
+            streak.passed = is_ready
+        for key, patience in patience_by_pod.items():
+            self._count_failure(self._pods.setdefault(key, _Streak(now)), now, patience)
 
-    def _patience_with(self, pod: UnreadyPod) -> float:
-        return self._patience if pod.error else PATIENCE_WITHOUT_ERROR
-
-    def _counts(self, pod: UnreadyPod) -> bool:
+    def _should_be_ready(self, pod: UnreadyPod) -> bool:
         """Return True if the pod should be ready. On a Node that is not Ready, only its own error can be the cause."""
         assert self._inputs is not None
-        entry = self._inputs[1].inventory.get(pod.node)
+        entry = self._inputs.state.inventory.get(pod.node)
         if entry is None:
             return False
-        return pod.node in self._places or (bool(pod.error) and not entry.drained and not entry.leaving)
+        if pod.node in self._places:
+            return True
+        return bool(pod.error) and not entry.drained and not entry.leaving
 
     @property
     def _patience(self) -> float:
+        """The seconds for which failures must go on before they count as lasting."""
         return PATIENCE if self._established and not self.changing else PATIENCE_STARTING
 
-    def _failed(self, streak: _Streak, now: float, patience: float) -> None:
+    def _count_failure(self, streak: _Streak, now: float, patience: float) -> None:
+        """Add a failure to the streak, and mark it as lasting once it has gone on for long enough."""
         streak.count += 1
         enough = streak.count >= FAILURES and now - streak.since >= patience
         at_once = self.conclusive and patience < PATIENCE_WITHOUT_ERROR
-        streak.lasting = streak.lasting or enough or at_once
+        if enough or at_once:
+            streak.lasting = True
 
     # --- probes ------------------------------------------------------------------------------------------------
     def probe_for(self, name: str, now: float) -> Probe | None:
         """Return what this host has to probe with its next observation; None if nothing is due."""
         if self._inputs is None or self._objects is None or name not in self._places:
             return None
-        host = self._hosts.get(name)
-        recent = host is not None and now - host.probed_at < ROUTINE
-        if recent and not self.conclusive and not self._needs_another(name, now):
+        if not self._is_probe_due(name, now) or self._waits_for_pods(name):
             return None
-        if self._waits_for_pods(name):
-            return None
-        spec, objects = self._inputs[0], self._objects
+        network = self._inputs.spec.network
         targets = dict(self._remote_targets(name))
-        service = str(ipaddress.ip_network(spec.network.service_subnet)[1])
-        query = NetworkQuery(tuple(targets), service, self._dns_address, f"kubernetes.default.svc.{spec.network.dns_domain}")
+        service = str(ipaddress.ip_network(network.service_subnet)[1])
+        query = NetworkQuery(tuple(targets), service, self._dns_address, f"kubernetes.default.svc.{network.dns_domain}")
         targets[service] = Target.SERVICE, ""
         if query.dns:
-            targets[objects.dns_address] = Target.DNS, ""
+            targets[self._objects.dns_address] = Target.DNS, ""
         return Probe(query, targets)
+
+    def _is_probe_due(self, name: str, now: float) -> bool:
+        """Return True unless the host has a recent probe that needs no repetition yet."""
+        host = self._hosts.get(name)
+        if host is None or now - host.probed_at >= ROUTINE:
+            return True
+        return self.conclusive or self._needs_another(name, now)
 
     @property
     def _dns_address(self) -> str:
         """The address of cluster DNS, while that has a ready pod. Another condition reports when it has none."""
         assert self._inputs is not None and self._objects is not None
-        return self._objects.dns_address if self._inputs[2].dns_ready else ""
+        return self._objects.dns_address if self._inputs.cluster.dns_ready else ""
 
     def _waits_for_pods(self, name: str) -> bool:
-        """Return True if a probe would only wait for its timeouts, and tell nothing new."""
+        """Return True while the network is starting and its pod on this host is not ready.
+
+        A probe would then only wait for its timeouts, and tell nothing new.
+        """
         assert self._objects is not None
-        return any((daemon_set, name) in self._pods for daemon_set in self._objects.daemon_sets) and not self._established
+        has_unready_pod = any((daemon_set, name) in self._pods for daemon_set in self._objects.daemon_sets)
+        return has_unready_pod and not self._established
 
     def _remote_targets(self, name: str) -> Iterator[tuple[str, tuple[Target, str]]]:
-        """Yield a few addresses on other hosts: both neighbours in the ring, the host opposite, and pods of cluster DNS."""
+        """Yield a few addresses on other hosts: both neighbours in the ring, the host opposite, and DNS pods."""
         assert self._objects is not None
-        place, size = self._places[name], len(self._ring)
+        place = self._places[name]
+        size = len(self._ring)
         for distance in (1, -1, size // 2):
             peer = self._ring[(place + distance) % size]
-            if peer != name and (address := self._own_pod_address(peer)):
+            if peer == name:
+                continue
+            if address := self._own_pod_address(peer):
                 yield address, (Target.PEER, peer)
         pods = [(address, node) for address, node in self._objects.dns_pods if node != name and node in self._places]
         for number in range(min(PROBED_DNS_PODS, len(pods))):
             address, node = pods[(place + number) % len(pods)]
             yield address, (Target.DNS_POD, node)
 
-    def _own_pod_address(self, name: str) -> str:
-        """Return the address of the host's tunnel or bridge: the first or the second of its Node's pod network."""
+    def _own_pod_address(self, name: str) -> str | None:
+        """Return the address of the host's tunnel or bridge, or None. It is the first or second of its pod subnet."""
         assert self._inputs is not None
-        host, node = self._hosts.get(name), self._inputs[2].nodes[name]
+        host = self._hosts.get(name)
+        node = self._inputs.cluster.nodes[name]
         first = node.pod_subnet.partition("/")[0]
-        prefix, _, last = first.rpartition(".")
-        if host is None or not last.isdecimal():
-            return ""
-        return next((address for address in (first, f"{prefix}.{int(last[:3]) + 1}") if address in host.addresses), "")
+        prefix, _, last_octet = first.rpartition(".")
+        if host is None or not last_octet.isdecimal():
+            return None
+        second = f"{prefix}.{int(last_octet[:3]) + 1}"
+        return next((address for address in (first, second) if address in host.addresses), None)
 
     def saw_host(self, name: str, facts: HostFacts | None, probe: Probe | None, now: float) -> None:
-        """Take an observation of a host that began at `now`. `facts` is None if it has failed."""
+        """Record an observation of a host that began at `now`. `facts` is None if it has failed."""
         if facts is None or not (facts.done(JOIN_JOB) or facts.done(INIT_JOB)):
             if self._hosts.pop(name, None) is not None:
                 self._verdict = None
             return
-        identity = hash((facts.boot_id, facts.node_address, *(facts.journal.get(step) for step in NETWORK_CHANGING_JOBS)))
+        jobs = (facts.journal.get(step) for step in NETWORK_CHANGING_JOBS)
+        identity = hash((facts.boot_id, facts.node_address, *jobs))
         host = self._hosts.get(name)
         if host is None or host.identity != identity:
             is_first_sight = host is None and not self._established and self._probed_at == float("-inf")
-            host = self._hosts[name] = _Host(identity, facts.addresses, float("-inf") if is_first_sight else now)
-            self._established, self._verdict = False, None
+            changed_at = float("-inf") if is_first_sight else now
+            host = self._hosts[name] = _Host(identity, facts.addresses, changed_at)
+            self._established = False
+            self._verdict = None
         host.addresses = facts.addresses
         if probe is not None and facts.network_probe is not None:
             self._saw_probe(name, host, probe, facts.network_probe, now)
 
     def _saw_probe(self, name: str, host: _Host, probe: Probe, outcomes: Mapping[str, Outcome], now: float) -> None:
-        findings, streaks = [], {}
+        """Replace the host's findings by the outcomes of this probe, and count those that have failed."""
+        findings = []
+        streaks = {}
         for address, (target, destination) in probe.targets.items():
             outcome = outcomes.get(address, Outcome.SILENT)
+            lasting = False
             if outcome is not Outcome.ANSWERED:
-                streaks[address] = host.streaks.get(address) or _Streak(now)
-                self._failed(streaks[address], now, self._patience)
-            lasting = address in streaks and streaks[address].lasting
+                streak = streaks[address] = host.streaks.get(address) or _Streak(now)
+                self._count_failure(streak, now, self._patience)
+                lasting = streak.lasting
             findings.append(Finding(name, target, address, outcome, destination, lasting))
         recovered = {address for address, streak in host.streaks.items() if streak.lasting and address not in streaks}
-        host.findings, host.streaks, host.probed_at = tuple(findings), streaks, now
-        self._probed_at, self._verdict = now, None
+        host.findings = tuple(findings)
+        host.streaks = streaks
+        host.probed_at = self._probed_at = now
+        self._verdict = None
         if recovered:
-            self._doubt_failures({address for address, (_, owner) in probe.targets.items() if owner and address in recovered})
+            on_other_hosts = {address for address, (_, destination) in probe.targets.items() if destination}
+            self._doubt_failures(recovered & on_other_hosts)
 
     def _doubt_failures(self, addresses: set[str]) -> None:
-        """Let other hosts probe again what has begun to answer. Their earlier failures would now look like broken paths."""
+        """Make other hosts probe again the addresses that have begun to answer.
+
+        Their earlier failures would now look like broken paths.
+        """
         for host in self._hosts.values():
             for address in addresses & host.streaks.keys():
                 host.streaks[address] = _Streak(self._probed_at)
@@ -268,13 +326,17 @@ class NetworkMonitor:
     def _needs_another(self, name: str, now: float) -> bool:
         """Return True if the host's last probe is incomplete or has failed, and the pause after it is over."""
         host = self._hosts[name]
-        if now - host.probed_at < (RECHECK if self._established else RECHECK_STARTING):
+        pause = RECHECK if self._established else RECHECK_STARTING
+        if now - host.probed_at < pause:
             return False
         return bool(host.streaks) or self._is_unprobed(host)
 
     def _is_unprobed(self, host: _Host) -> bool:
+        """Return True if the host has no findings, or none on cluster DNS although that is ready."""
         targets = {finding.target for finding in host.findings}
-        return not targets or (bool(self._dns_address) and Target.DNS not in targets)
+        if not targets:
+            return True
+        return bool(self._dns_address) and Target.DNS not in targets
 
     def _suspects(self) -> Iterator[Finding]:
         """Yield the failures that are too new to count."""
@@ -311,22 +373,29 @@ class NetworkMonitor:
         return self._verdict
 
     def _judge(self) -> NetworkVerdict:
-        if self._inputs is None or not self._inputs[2].reachable or self._inputs[1].restore.running:
+        """Gather the evidence that still holds, and return the verdict on it."""
+        inputs = self._inputs
+        if inputs is None or not inputs.cluster.reachable or inputs.state.restore.running:
             return NetworkVerdict()
-        built_in = self._inputs[3]
         hosts = {name: self._hosts[name] for name in self._ring if name in self._hosts}
         if self._objects is None:
-            return NetworkVerdict(doubt="its objects have not been read yet" if hosts else "", built_in=built_in)
-        pods = ((pod, self._pods.get((pod.daemon_set, pod.node))) for pod in self._objects.unready_pods)
+            doubt = "its objects have not been read yet" if hosts else ""
+            return NetworkVerdict(doubt=doubt, built_in=inputs.built_in)
+        findings: list[Finding] = []
+        for host in hosts.values():
+            findings.extend(finding for finding in host.findings if self._still_holds(finding, host, hosts))
+        unready_pods = []
+        for pod in self._objects.unready_pods:
+            streak = self._pods.get((pod.daemon_set, pod.node))
+            if streak is not None and pod.node in self._hosts and self._should_be_ready(pod):
+                unready_pods.append((pod, streak.lasting))
         evidence = NetworkEvidence(
             self._objects,
-            built_in,
+            inputs.built_in,
             hosts=tuple(hosts),
             unprobed=[name for name, host in hosts.items() if self._is_unprobed(host)],
-            findings=[f for host in hosts.values() for f in host.findings if self._still_holds(f, host, hosts)],
-            unready_pods=[
-                (pod, streak.lasting) for pod, streak in pods if streak is not None and pod.node in self._hosts and self._counts(pod)
-            ],
+            findings=findings,
+            unready_pods=unready_pods,
             missing_is_lasting=_MISSING in self._pods and self._pods[_MISSING].lasting,
         )
         return judge(evidence, established=self._established)
@@ -343,17 +412,20 @@ class NetworkMonitor:
         destination = hosts.get(finding.destination)
         if destination is None or destination.changed_at > source.probed_at:
             return False
-        is_outdated_answer = finding.outcome is Outcome.ANSWERED and destination.streaks and destination.cut_off_since > source.probed_at
-        return not is_outdated_answer
+        if finding.outcome is not Outcome.ANSWERED or not destination.streaks:
+            return True
+        return destination.cut_off_since <= source.probed_at
 
 
-def _hosts_at_work(spec: SealClusterSpec, state: StateRecord, cluster: ClusterFacts) -> Iterator[str]:
+def _hosts_in_service(spec: SealClusterSpec, state: StateRecord, cluster: ClusterFacts) -> Iterator[str]:
     """Yield the hosts whose Node is Ready, unless they are being updated, moved, maintained or removed."""
     if state.restore.running:
         return
     for host in spec.hosts:
-        entry, node = state.inventory.get(host.name), cluster.nodes.get(host.name)
+        entry = state.inventory.get(host.name)
+        node = cluster.nodes.get(host.name)
         if entry is None or node is None or not node.ready:
             continue
-        if not (host.maintenance or entry.leaving or entry.drained or entry.moved_from):
+        is_out_of_service = host.maintenance or entry.leaving or entry.drained or entry.moved_from
+        if not is_out_of_service:
             yield str(host.name)

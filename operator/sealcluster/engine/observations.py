@@ -1,4 +1,4 @@
-"""The last observation of each host."""
+"""Holds the last observation of each host, and tracks how long its pods and its Node have been as they are."""
 
 from __future__ import annotations
 
@@ -37,10 +37,12 @@ class Observation:
     """Observations of the cluster's API in a row that found no Node of this joined host."""
     node_missing_since: float = 0.0
     """Time of the first of them. Valid only beside `node_missing`."""
-    first_subnet: tuple[object, str] = (None, "")
-    """Latest boot and join of the host, and the pod network that its Node had first since then."""
+    first_subnet: str = ""
+    """The pod subnet that the host's Node had first since the host's latest boot and join."""
+    first_subnet_of: object = None
+    """The identity of that boot and join."""
     subnet_changed_at: float | None = None
-    """When another pod network was first observed; None: it is still the first one."""
+    """When another pod subnet was first observed; None: it is still the first one."""
     retry_at: float = 0.0
     credentials: str = ""
     missing_certificates: tuple[str, ...] = ()
@@ -49,56 +51,78 @@ class Observation:
     kubelet_of_former_authority: bool = False
     renewals: Mapping[str, float] = field(default_factory=dict)
     manifests: Mapping[str, tuple[str | None, float, float]] = field(default_factory=dict)
-    """By file name of a static pod: digest of its manifest (None: it is missing), and when this was first and last observed."""
+    """The digest of each static pod's manifest, and when that digest was first and last observed, by file name.
 
+    The digest is None if the manifest is missing.
+    """
     etcd_down: tuple[float, float] | None = None
-    """When the host was first and last observed without a healthy etcd member; None: it has one, or does not answer."""
+    """When the host was first and last observed without a healthy etcd member; None if it has one or is unreachable."""
 
     def track_pods(self, now: float) -> None:
-        """Update `manifests` and `etcd_down` from facts observed at `now`. After a failed observation they begin anew: nobody knows what
-        happened meanwhile."""
-        down = self.facts is not None and (self.facts.etcd is None or not self.facts.etcd.healthy)
-        self.etcd_down = (self.etcd_down[0] if self.etcd_down else now, now) if down else None
-        found = {name: pod.actual for name, pod in self.facts.static_pods.items()} if self.facts is not None else {}
-        before = self.manifests
-        self.manifests = {
-            name: (actual, before[name][1] if name in before and before[name][0] == actual else now, now) for name, actual in found.items()
-        }
+        """Update `manifests` and `etcd_down` from the facts that were observed at `now`.
+
+        After a failed observation they begin anew: nobody knows what happened meanwhile.
+        """
+        if self.facts is None:
+            self.etcd_down = None
+            self.manifests = {}
+            return
+        if self.facts.etcd is not None and self.facts.etcd.healthy:
+            self.etcd_down = None
+        else:
+            down_since = self.etcd_down[0] if self.etcd_down else now
+            self.etcd_down = (down_since, now)
+        manifests = {}
+        for name, pod in self.facts.static_pods.items():
+            former_digest, since, _ = self.manifests.get(name, (pod.actual, now, now))
+            if former_digest != pod.actual:
+                since = now
+            manifests[name] = (pod.actual, since, now)
+        self.manifests = manifests
 
     def track_node(self, node: NodeFacts | None, *, reachable: bool) -> None:
         """Update what is known of the host's Node after an observation of the cluster's API."""
-        since = self._member_since()
-        missing = reachable and node is None and since is not None
-        if missing and not self.node_missing:
-            self.node_missing_since = monotonic()
-        self.node_missing = self.node_missing + 1 if missing else 0
-        if since is None or node is None or not node.pod_subnet:
+        membership = self._boot_and_join()
+        is_missing = reachable and node is None and membership is not None
+        if is_missing:
+            if not self.node_missing:
+                self.node_missing_since = monotonic()
+            self.node_missing += 1
+        else:
+            self.node_missing = 0
+        if membership is None or node is None or not node.pod_subnet:
             return
-        if self.first_subnet[0] != since:
-            self.first_subnet = since, node.pod_subnet
-        if node.pod_subnet == self.first_subnet[1]:
+        if self.first_subnet_of != membership:
+            self.first_subnet_of = membership
+            self.first_subnet = node.pod_subnet
+        if node.pod_subnet == self.first_subnet:
             self.subnet_changed_at = None
         elif self.subnet_changed_at is None:
             self.subnet_changed_at = monotonic()
 
     @property
     def node_replaced(self) -> bool:
-        """See `HostView`. The host was observed since the change, so it has not just booted. Pod networks that ignore the Node's subnet have no
-        address of it on the host, and go on working."""
-        changed = self.subnet_changed_at
-        if self.facts is None or changed is None or self.observed_at <= changed or self._member_since() != self.first_subnet[0]:
-            return False
-        return any(_inside(address, self.first_subnet[1]) for address in self.facts.addresses)
+        """True if the host's Node has another pod subnet now, while the host still has an address of the first one.
 
-    def _member_since(self) -> object:
-        """Identity of the host's latest boot and join; None if it is not part of the cluster or cannot be observed."""
+        Pod networks that ignore the Node's subnet have no address of it on the host, and go on working.
+        """
+        if self.facts is None or self.subnet_changed_at is None:
+            return False
+        # Only an observation after the change can tell that the host has not just booted.
+        if self.observed_at <= self.subnet_changed_at or self._boot_and_join() != self.first_subnet_of:
+            return False
+        return any(_is_in_subnet(address, self.first_subnet) for address in self.facts.addresses)
+
+    def _boot_and_join(self) -> object:
+        """Return the identity of the host's latest boot and join; None if it has not joined or is unreachable."""
         facts = self.facts
         if facts is None or not (facts.done(JOIN_JOB) or facts.done(INIT_JOB)):
             return None
         return facts.boot_id, facts.journal.get(JOIN_JOB), facts.journal.get(INIT_JOB)
 
 
-def _inside(address: str, subnet: str) -> bool:
+def _is_in_subnet(address: str, subnet: str) -> bool:
+    """Return True if the address lies in the subnet, and False if it does not or either is malformed."""
     try:
         return ipaddress.ip_address(address) in ipaddress.ip_network(subnet)
     except ValueError:  # the cluster's API can report any text

@@ -49,7 +49,7 @@ class Observer(Knowledge):
         self._observe_nodes = Coalesced(self._observe_cluster)
 
     def reset_backoff(self) -> None:
-        """Retry everything that failed now, because something was changed or a person asked for it."""
+        """Make everything that has failed due for a retry now, after a change or at a person's request."""
         self.secrets.forget()
         self.failures.clear()
         self._probes.forget()
@@ -59,19 +59,19 @@ class Observer(Knowledge):
 
     @property
     def fence(self) -> Fence:
-        """What hosts are shown with each job."""
+        """The cluster ID, fencing number and generation that hosts are shown with each job."""
         generation = Generation.parse(self.state.generation)
         if generation is not None and self.pki is not None:
             generation = generation.proven(self.pki.sa[1])
         return Fence(self.state.cluster_id, self.state.fence, generation)
 
     def port(self, host: str) -> HostPort:
-        """The connection to a host that was observed."""
+        """Return the connection to a host that was observed."""
         return self.connections[host]
 
     # --- observing ---------------------------------------------------------------------------------------------
     async def observe_all(self, skip: frozenset[str] = frozenset(), *, records: bool = True) -> None:
-        """Observe all hosts and the cluster's API, and with `records` those too."""
+        """Observe all hosts but those in `skip`, and the cluster's API. With `records`, load the records first."""
         if records:
             await self.load_records()
         names = self.names()
@@ -85,79 +85,107 @@ class Observer(Knowledge):
         await self.observe_cluster()
 
     async def observe_first(self) -> None:
-        """Observe everything for the first time. The API goes ahead and tells the hosts what to probe, so each is asked once."""
+        """Observe everything for the first time.
+
+        The API is read first, because it tells what the hosts have to probe. So each host is asked only once.
+        """
         await self.load_records()
         if self.state.init.initialized and self.pki is not None and not self.desired.deleting:
             await self._prepare_probes()
         await self.observe_all(records=False)
 
     async def _prepare_probes(self) -> None:
-        """Read Nodes and network from the control-plane hosts on record. Nothing else is decided by that: they may have left the cluster."""
-        workload, began = self.workload(on_record=True), monotonic()
+        """Read the Nodes and the pod network's objects through the control-plane hosts of the inventory.
+
+        Only the probes depend on the answer, because these hosts may have left the cluster.
+        """
+        workload = self.workload(on_record=True)
+        began = monotonic()
         cluster = await workload.facts()
-        objects = await network_objects(workload) if cluster.reachable else None
+        if not cluster.reachable:
+            return
+        objects = await network_objects(workload)
         if objects is not None:
             self.network.follow(self.desired.spec, self.state, cluster, built_in=self.has_built_in_network())
             self.network.saw_objects(objects, began)
 
     async def observe_hosts(self, names: Iterable[str]) -> None:
-        """Observe these hosts side by side. A key that was accepted on first use is on record when this returns."""
+        """Observe these hosts concurrently. A key that was trusted on first use is on record when this returns."""
         try:
             async with asyncio.TaskGroup() as group:
                 for name in names:
                     group.create_task(self.observe(name))
         except ExceptionGroup as errors:
             raise decisive_error(errors) from errors
-        if self.first_keys.news:
+        if self.first_keys.has_unrecorded:
             await self._record_keys()
 
     async def _record_keys(self) -> None:
+        """Write the host keys that were trusted on first use to the state record, unless that is read-only."""
         if self.state_store.read_only:
             return
         await self.state_store.update(lambda state: self.first_keys.recorded(state, self.desired.spec))
-        self.first_keys.forget_news()
+        self.first_keys.mark_recorded()
 
     async def _keep_secrets(self) -> None:
-        """With `deletionPolicy: Reset`, hosts are cleaned even if the Secrets for SSH are deleted together with the SealCluster."""
+        """Keep copies of the Secrets for SSH under `deletionPolicy: Reset`, and none otherwise.
+
+        With the copies, hosts are cleaned even if the Secrets are deleted together with the SealCluster.
+        """
         if self.state_store.read_only or self.desired.deleting:
             return
-        reset = self.desired.spec.deletion_policy is DeletionPolicy.RESET
+        resets_hosts = self.desired.spec.deletion_policy is DeletionPolicy.RESET
         try:
-            await self.ports.management.keep_secrets(ssh_secrets(self.desired.spec, self.state) if reset else frozenset())
+            names = ssh_secrets(self.desired.spec, self.state) if resets_hosts else frozenset()
+            await self.ports.management.keep_secrets(names)
         except SealError as error:  # the cluster does not need the copies now; the next observation tries again
-            log.warning("copying the Secrets for SSH: %s", error, extra={"cluster": f"{self.desired.namespace}/{self.desired.name}"})
+            log.warning("copying the Secrets for SSH: %s", error, extra=self._log_context())
+
+    def _log_context(self) -> dict[str, str]:
+        return {"cluster": f"{self.desired.namespace}/{self.desired.name}"}
 
     async def load_records(self) -> None:
-        """Load the certificate authorities, the kubeconfig, and texts that the spec refers to."""
-        problems: list[Problem] = []
-        texts = False
+        """Load the certificate authorities, the kubeconfig, and the referenced Secrets and ConfigMaps.
+
+        A terminal error is kept in `problems`. After a transient one, what was read last stays.
+        """
+        is_reading_configs = False
         try:
-            before, self.pki = self.pki, await self.ports.management.load_pki()
-            if before != self.pki:  # no plan may see new authorities beside what hosts lacked under the former ones
+            former_pki = self.pki
+            self.pki = await self.ports.management.load_pki()
+            if former_pki != self.pki:  # no plan may see new authorities beside what hosts lacked under the former ones
                 self.check_certificates()
             self.kubeconfig = await self.ports.management.load_kubeconfig()
-            self.kubeconfig_renewal = (
-                self.ports.certs.kubeconfig_renewal(self.pki, self.kubeconfig) if self.pki and self.kubeconfig else None
-            )
-            texts = True
-            for place in self._texts():
+            if self.pki and self.kubeconfig:
+                self.kubeconfig_renewal = self.ports.certs.kubeconfig_renewal(self.pki, self.kubeconfig)
+            else:
+                self.kubeconfig_renewal = None
+            is_reading_configs = True
+            for place in self._referenced_configs():
                 text = await self.ports.management.text(*place)
                 check_text(self.desired.spec, place, text)
                 self.config_texts[place] = text
         except TransientError as error:
-            if self.pki is None or any(place not in self.config_texts for place in self._texts()):
+            if self.pki is None or any(place not in self.config_texts for place in self._referenced_configs()):
                 raise  # nobody may decide without records that were never read
-            log.info(
-                "%s; continuing with what was read last", error.message, extra={"cluster": f"{self.desired.namespace}/{self.desired.name}"}
-            )
-            return
+            log.info("%s; continuing with what was read last", error.message, extra=self._log_context())
         except TerminalError as error:
-            problems.append(Problem(error.reason, error.message, remedy=error.remedy, cluster=True, missing_text=texts))
-        self.problems = tuple(problems)
+            problem = Problem(
+                error.reason,
+                error.message,
+                remedy=error.remedy,
+                cluster=True,
+                missing_text=is_reading_configs,
+            )
+            self.problems = (problem,)
+        else:
+            self.problems = ()
 
-    def _texts(self) -> tuple[tuple[str, str, str], ...]:
-        """Places of the texts that the spec refers to. Cleaning needs none."""
-        return () if self.desired.deleting else tuple(self.desired.spec.referenced_texts())
+    def _referenced_configs(self) -> tuple[tuple[str, str, str], ...]:
+        """Return kind, name and key of the Secrets and ConfigMaps that the spec refers to. A deletion needs none."""
+        if self.desired.deleting:
+            return ()
+        return tuple(self.desired.spec.referenced_texts())
 
     async def observe(self, name: str) -> None:
         """Observe one host. An error is kept as the reason why it is unreachable."""
@@ -178,10 +206,10 @@ class Observer(Knowledge):
         try:
             observation.observed_at = now
             reach = await target(self.desired, self.secrets, spec, entry, self.first_keys)
-            if entry is None and observation.facts is not None and observation.host_key_from == (reach.address, reach.port):
-                # Released a moment ago and still in the spec: it is the machine that we know.
-                reach = replace(reach, keys=replace(reach.keys, pinned=reach.keys.pinned or observation.host_key))
-            if observation.error is not None and now < observation.retry_at and reach.credentials.version == observation.credentials:
+            if entry is None:
+                reach = _with_observed_key(reach, observation)
+            is_backing_off = observation.error is not None and now < observation.retry_at
+            if is_backing_off and reach.credentials.version == observation.credentials:
                 return
             observation.credentials = reach.credentials.version
             async with self.budgets.observe:
@@ -192,42 +220,56 @@ class Observer(Knowledge):
                 facts = await connection.facts(facts_query(self, name, probe.query if probe else None))
         except SealError as error:
             if number >= observation.finished:
-                self._failed(name, observation, error, number, now)
+                self._record_failure(name, observation, error, number, now)
             return
         finally:
             if reach is not None and connection is not None:
                 if connection.host_key:
-                    observation.host_key, observation.host_key_from = connection.host_key, (reach.address, reach.port)
+                    observation.host_key = connection.host_key
+                    observation.host_key_from = (reach.address, reach.port)
                 self.first_keys.learn(reach, connection.host_key, connection.bastion_keys, claimed=entry is not None)
         if number < observation.finished:
             return  # an observation that began later was faster
         observation.finished = number
         self.network.saw_host(name, facts, probe, began)
-        observation.facts, observation.facts_from = replace(facts, network_probe=None), (reach.address, reach.port)
-        observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
-        observation.error, observation.failures, observation.retry_at = None, 0, 0.0
-        observation.track_pods(now)
+        self._record_facts(observation, facts, reach, now)
         check_host_certificates(self, name, observation)
         if facts.owner is not None and facts.owner.cluster_id == self.state.cluster_id:
             await self._catch_up(name, facts, observation.host_key)
 
+    def _record_facts(self, observation: Observation, facts: HostFacts, reach: HostTarget, now: float) -> None:
+        """Note the facts of a successful observation that began at `now`, and end the host's backoff."""
+        observation.facts = replace(facts, network_probe=None)
+        observation.facts_from = (reach.address, reach.port)
+        observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
+        observation.error = None
+        observation.failures = 0
+        observation.retry_at = 0.0
+        observation.track_pods(now)
+
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
-        """Record what a host of ours shows and recovered records lack."""
+        """Record what a host of ours shows and recovered records lack: its fencing number and its identity."""
         if facts.fence > self.state.fence:
             await self.state_store.raise_fence(facts.fence)
         entry = self.state.inventory.get(name)
-        if entry is not None and entry.machine_id == UNKNOWN_MACHINE and not self.state_store.read_only:
+        lacks_identity = entry is not None and entry.machine_id == UNKNOWN_MACHINE
+        if lacks_identity and not self.state_store.read_only:
             await self.state_store.update(lambda state: state.with_machine(name, facts.machine_id, host_key))
 
-    def _failed(self, name: str, observation: Observation, error: SealError, number: int, now: float) -> None:
+    def _record_failure(self, name: str, observation: Observation, error: SealError, number: int, now: float) -> None:
+        """Note why the observation with this number has failed, and when to try the host again."""
         observation.finished = number
         observation.failures += 1
-        observation.unreachable_since = now if observation.error is None else observation.unreachable_since
+        if observation.error is None:
+            observation.unreachable_since = now
         terminal = isinstance(error, TerminalError)
         entry = self.state.inventory.get(name)
-        boots = entry is not None and entry.drained_for_update and not terminal and now - observation.unreachable_since < BOOT_TIME
+        is_updating = entry is not None and entry.drained_for_update
+        may_be_booting = is_updating and not terminal and now - observation.unreachable_since < BOOT_TIME
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())
-        observation.retry_at = now + (min(pause, BOOT_POLL) if boots else pause)
+        if may_be_booting:
+            pause = min(pause, BOOT_POLL)
+        observation.retry_at = now + pause
         remedy = remedy_for_swap(error, self.state, self.host_spec(name)) or error.remedy
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = None
@@ -244,23 +286,34 @@ class Observer(Knowledge):
         await self._observe_nodes()
 
     async def _observe_cluster(self) -> None:
+        """Observe the cluster's API once, and then the gates and the pod network's objects if they are due."""
         self._started += 1
         number = self._started
         facts = await self._probes.facts()
-        if number > self._finished:  # one that began earlier may end later
-            self._finished, self.cluster, self.api_observed = number, facts, True
-            for name, observation in self.observations.items():
-                observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
-            if self.gates.watching and self.pki is not None:
-                await self.gates.observe(self.workload(), facts)
-            await self._observe_network_objects()
+        if number <= self._finished:
+            return  # an observation that began later was faster
+        self._finished = number
+        self.cluster = facts
+        self.api_observed = True
+        for name, observation in self.observations.items():
+            observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
+        if self.gates.watching and self.pki is not None:
+            await self.gates.observe(self.workload(), facts)
+        await self._observe_network_objects()
 
     async def _observe_network_objects(self) -> None:
-        self.network_verdict()
-        began, retried_at = monotonic(), self.retried_at
+        """Read the pod network's objects if that is due, or if a person has asked for a retry.
+
+        The retry is served once none of the objects is missing.
+        """
+        self.network_verdict()  # gives the monitor the new Nodes, which decide what is due
+        began = monotonic()
+        retried_at = self.retried_at
         if retried_at is None and not self.network.objects_due(began):
             return
-        objects = await network_objects(self.workload()) if self.cluster.reachable else None
+        if not self.cluster.reachable:
+            return
+        objects = await network_objects(self.workload())
         if objects is None:
             return
         self.network.saw_objects(objects, began)
@@ -270,3 +323,14 @@ class Observer(Knowledge):
     async def observe_backups(self) -> None:
         """Observe the S3 store."""
         await self.backup_store.observe(self.desired, self.state.cluster_id)
+
+
+def _with_observed_key(reach: HostTarget, observation: Observation) -> HostTarget:
+    """Return the target of an unclaimed host, pinned to the key that it last showed there unless it has a pinned one.
+
+    A host that was unclaimed a moment ago and is still in the spec must be the machine that we know.
+    """
+    if observation.facts is None or observation.host_key_from != (reach.address, reach.port):
+        return reach
+    pinned = reach.keys.pinned or observation.host_key
+    return replace(reach, keys=replace(reach.keys, pinned=pinned))

@@ -1,15 +1,15 @@
-"""Every phase plans on every pass. A phase that cannot plan does not stop the others."""
+"""Asks every phase for its plan on every pass. A phase that cannot plan does not stop the others."""
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError
-from sealcluster.core.plan import PhasePlan, Problem
+from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
 from sealcluster.phases.adopt import Adopt
@@ -20,11 +20,11 @@ log = logging.getLogger("sealcluster.engine")
 
 
 class Planner:
-    """The phases that build a cluster, and those that delete it."""
+    """Plans with the phases that build a cluster, or with those that delete it."""
 
     def __init__(self, phases: Sequence[Phase]) -> None:
-        self._build = {p.name: p for p in phases}
-        self._teardown = {p.name: p for p in TEARDOWN}
+        self._build = {phase.name: phase for phase in phases}
+        self._teardown = {phase.name: phase for phase in TEARDOWN}
         self.phases: Mapping[str, Phase] = {**self._teardown, **self._build}
         """All phases by name."""
         self.exclusive_jobs = frozenset().union(*(p.exclusive_jobs for p in self.phases.values()))
@@ -33,34 +33,57 @@ class Planner:
         self._logged: AbstractSet[str] = frozenset()
 
     def plans(self, view: ClusterView) -> dict[str, PhasePlan]:
-        """The plan of every phase that takes part now, by its name."""
-        phases = self._teardown if view.deleting else self._build
-        if view.adopted and not view.deleting:
-            phases = {name: phase for name, phase in phases.items() if not phase.installs and (view.initialized or name == Adopt.name)}
-        if view.state.restore.running and not view.deleting:
-            phases = {name: phase for name, phase in phases.items() if phase.during_restore}
-        plans, self._logged = all_plans(phases, view, self._logged)
+        """Return the plan of every phase that takes part now, by its name."""
         if view.deleting:
+            plans, self._logged = all_plans(self._teardown, view, self._logged)
             return plans
+        phases = {name: phase for name, phase in self._build.items() if _takes_part(view, phase)}
+        plans, self._logged = all_plans(phases, view, self._logged)
         if not view.state.restore.running:  # a restore needs every control-plane host
-            plans = leave_alone(view, phases, wait_for_refresh(view, plans))
+            plans = _without_maintenance_hosts(view, phases, wait_for_refresh(view, plans))
         return admit(view, plans, lambda name: self.may_act(view, name))
 
     def may_act(self, view: ClusterView, name: str) -> bool:
-        """False while the observation itself has a problem that the phase cannot do without."""
+        """Return False while the phase needs records, or referenced Secrets or ConfigMaps, that cannot be read."""
         phase = self.phases[name]
-        problems = [p for p in view.problems if p.cluster and p.terminal]
-        return not any(phase.needs_referenced_configs if p.missing_text else phase.needs_records for p in problems)
+        for problem in view.problems:
+            if not (problem.cluster and problem.terminal):
+                continue
+            is_needed = phase.needs_referenced_configs if problem.missing_text else phase.needs_records
+            if is_needed:
+                return False
+        return True
 
     def is_teardown(self, name: str) -> bool:
-        """True for a phase that runs only while the cluster is being deleted."""
+        """Return True for a phase that runs only while the cluster is being deleted."""
         return name in self._teardown
 
 
-def all_plans(phases: Mapping[str, Phase], view: ClusterView, logged: AbstractSet[str]) -> tuple[dict[str, PhasePlan], set[str]]:
-    """Plans by phase, and the messages of phases that could not plan. Several phases may fail for one reason: it is reported once.
+def all_actions(plans: Mapping[str, PhasePlan]) -> Iterator[Action]:
+    """Yield the actions of all plans, in the order of the phases."""
+    for plan in plans.values():
+        yield from plan.actions
 
-    Usually a template of an image cannot be rendered. A bug of ours is contained in the same way. Messages in `logged` are not logged again.
+
+def _takes_part(view: ClusterView, phase: Phase) -> bool:
+    """Return False for a phase that has no part in an adopted cluster, or in a running restore of etcd."""
+    if view.adopted:
+        if phase.installs:
+            return False
+        if not view.initialized and phase.name != Adopt.name:
+            return False
+    return phase.during_restore or not view.state.restore.running
+
+
+def all_plans(
+    phases: Mapping[str, Phase],
+    view: ClusterView,
+    logged: AbstractSet[str],
+) -> tuple[dict[str, PhasePlan], set[str]]:
+    """Return the plans by phase, and the messages of the phases that could not plan.
+
+    Usually that is because a template of an image cannot be rendered. A bug of ours is contained in the same way.
+    Several phases may fail for one reason: it is reported once. Messages in `logged` are not logged again.
     """
     plans: dict[str, PhasePlan] = {}
     messages: set[str] = set()
@@ -73,26 +96,35 @@ def all_plans(phases: Mapping[str, Phase], view: ClusterView, logged: AbstractSe
             if error.message not in logged | messages:
                 log.warning("%s", error.message, extra={"cluster": view.name, "phase": name})
         except Exception as error:
-            problem = Problem(Reason.INTERNAL_ERROR, f"planning {name}: {type(error).__name__}: {error}", phase=name, cluster=True)
+            text = f"planning {name}: {type(error).__name__}: {error}"
+            problem = Problem(Reason.INTERNAL_ERROR, text, phase=name, cluster=True)
             if problem.message not in logged | messages:
                 log.exception("internal error", extra={"cluster": view.name, "phase": name})
-        plans[name] = PhasePlan(problems=() if problem.message in messages else (problem,), total=1)
+        is_reported = problem.message in messages
+        plans[name] = PhasePlan(problems=() if is_reported else (problem,), total=1)
         messages.add(problem.message)
     return plans, messages
 
 
-def leave_alone(view: ClusterView, phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """The plans without what other phases would do on hosts in maintenance, and without what they find wrong there."""
-    aside = {host.name for host in view.hosts.values() if host.maintenance}
-    return (
-        {name: plan if phases[name].acts_in_maintenance else _without(plan, aside) for name, plan in plans.items()}
-        if aside
-        else dict(plans)
-    )
+def _without_maintenance_hosts(
+    view: ClusterView,
+    phases: Mapping[str, Phase],
+    plans: Mapping[str, PhasePlan],
+) -> dict[str, PhasePlan]:
+    """Return the plans without actions and problems on hosts in maintenance, except of phases that act there."""
+    in_maintenance = {host.name for host in view.hosts.values() if host.maintenance}
+    result = dict(plans)
+    if not in_maintenance:
+        return result
+    for name, plan in plans.items():
+        if not phases[name].acts_in_maintenance:
+            result[name] = _without_hosts(plan, in_maintenance)
+    return result
 
 
-def _without(plan: PhasePlan, aside: set[str]) -> PhasePlan:
-    actions = tuple(a for a in plan.actions if a.host not in aside or a.housekeeping)
-    problems = tuple(p for p in plan.problems if p.host not in aside or p.cluster)
-    left_out = {a.host for a in plan.actions} - {a.host for a in actions}
+def _without_hosts(plan: PhasePlan, hosts: set[str]) -> PhasePlan:
+    """Return the plan without these hosts. Housekeeping, and problems that concern the whole cluster, stay."""
+    actions = tuple(action for action in plan.actions if action.host not in hosts or action.housekeeping)
+    problems = tuple(problem for problem in plan.problems if problem.host not in hosts or problem.cluster)
+    left_out = {action.host for action in plan.actions} - {action.host for action in actions}
     return replace(plan, actions=actions, problems=problems, total=max(plan.done, plan.total - len(left_out)))

@@ -13,6 +13,7 @@ from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.backoff import CREDENTIAL_REASONS
 from sealcluster.engine.image_resolver import ImageResolver
 from sealcluster.engine.observer import Observer
+from sealcluster.engine.planner import all_actions
 from sealcluster.engine.scheduler import Scheduler
 from sealcluster.status.report import Report
 
@@ -21,7 +22,7 @@ POLL = 1.0
 SETTLING = 180.0
 """Seconds after the last change during which a node that is not Ready counts as starting, not as broken."""
 RESYNC = 50.0
-"""Seconds between observations of each host, whatever else happens: drift and changed host keys are reported within a minute."""
+"""Longest time in seconds between observations of a host, so that drift and changed keys show within a minute."""
 HEALTH = 15.0
 """Seconds between observations of the nodes and API servers of a finished cluster."""
 REPAIR = 15.0
@@ -33,10 +34,10 @@ RECORDS_ROUNDS = 5
 
 
 class Pace:
-    """Slows down the observation of idle clusters in a process with very many hosts. There is one for all its engines.
+    """Slows down the observation of idle clusters in a process with very many hosts. All its engines share one.
 
-    Above `FULL_PACE` hosts, intervals grow in proportion, so that idle clusters cost the same however many there are. Clusters that change or
-    fail are observed as often as ever.
+    Above `FULL_PACE` hosts, intervals grow in proportion, so that idle clusters cost the same however many there are.
+    Clusters that change or fail are observed as often as ever.
     """
 
     def __init__(self) -> None:
@@ -47,19 +48,24 @@ class Pace:
         self._hosts[engine] = hosts
 
     def forget(self, engine: object) -> None:
-        """The engine has ended."""
+        """Stop counting the hosts of an engine that has ended."""
         self._hosts.pop(engine, None)
 
     def factor(self) -> float:
-        """Factor for the intervals of idle clusters; 1 for full pace."""
+        """Return the factor for the intervals of idle clusters. It is 1 at full pace."""
         return max(1.0, sum(self._hosts.values()) / FULL_PACE)
 
 
 class Polling:
-    """Knows when something last changed and when everything was last observed, in monotonic seconds."""
+    """Times the observations by when something last changed and when everything was last observed."""
 
     def __init__(
-        self, observer: Observer, scheduler: Scheduler, background: BackgroundObserver, resolver: ImageResolver, pace: Pace
+        self,
+        observer: Observer,
+        scheduler: Scheduler,
+        background: BackgroundObserver,
+        resolver: ImageResolver,
+        pace: Pace,
     ) -> None:
         self._observer = observer
         self._background = background
@@ -71,24 +77,27 @@ class Polling:
         self._idle_rounds = 0
 
     def active(self, now: float) -> None:
-        """An action was started or is running."""
+        """Record that an action was started or is running. `now` is in monotonic seconds, like all times here."""
         self._active_at = now
 
     def settled(self) -> None:
-        """The cluster is healthy. A node that is not Ready from now on is broken, not starting."""
+        """Record that the cluster is healthy. A node that is not Ready from now on is broken, not starting."""
         self._active_at = float("-inf")
 
     def settling(self, now: float) -> bool:
-        """True shortly after the last change, while nodes may still be starting."""
+        """Return True shortly after the last change, while nodes may still be starting."""
         return now - self._active_at < SETTLING
 
     def only_health_since(self, moment: float) -> bool:
-        """True if idle clusters are slowed down, and the hosts were not observed again since then. Planning costs more than a look at the
-        health, so what depends on time alone then waits for the next observation of the hosts."""
+        """Return True if idle clusters are slowed down, and the hosts were not observed again since that moment.
+
+        Planning costs more than a health check, so what depends on time alone then waits for the next observation of
+        the hosts.
+        """
         return self._pace.factor() > 1 and self._refreshed_at <= moment
 
     def interval(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> float:
-        """Seconds until the next observation, if nothing happens before."""
+        """Return the seconds until the next observation, if nothing happens before."""
         if self._observer.network.undecided or report.awaits_add_on:
             return POLL
         if report.ready:
@@ -96,48 +105,57 @@ class Polling:
         if view.spec.paused:
             return RESYNC
         watching = bool(self._scheduler.blocked or _watched(view, plans))
-        busy = not self._scheduler.idle or watching or (view.initialized and not view.healthy)
+        busy = not self._scheduler.idle or watching or _is_unhealthy(view)
         if busy and self.settling(view.monotonic):
             return POLL
-        held = _waiting_for_people(plans)  # their retries stay due, and would keep the loop at its quickest pace
-        due = [f.retry_at for key, f in self._observer.failures.items() if key not in held] + [
-            o.retry_at for o in self._observer.observations.values() if o.error is not None
-        ]
-        seconds = min((d - view.monotonic for d in due), default=RESYNC)
+        seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(plans)), default=RESYNC)
         if self._under_repair(view, report):
             seconds = min(seconds, REPAIR)
-        return max(0.2, min(seconds, RESYNC / 4 if view.initialized else RESYNC))
+        return max(0.2, min(seconds, _refresh_interval(view)))
+
+    def _retry_times(self, plans: Mapping[str, PhasePlan]) -> list[float]:
+        """Return the times at which failed actions and unreachable hosts are to be tried again."""
+        held = _waiting_for_people(plans)  # their retries stay due, and would keep the loop at its quickest pace
+        actions = [failure.retry_at for key, failure in self._observer.failures.items() if key not in held]
+        hosts = [seen.retry_at for seen in self._observer.observations.values() if seen.error is not None]
+        return actions + hosts
 
     async def poll(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> None:
         """Observe what is due. Hosts with a running action are observed when it ends."""
         now = monotonic()
-        due = now - self._refreshed_at >= (RESYNC / 4 if view.initialized else RESYNC)
-        if report.ready and now - self._refreshed_at < RESYNC * self._pace.factor():
-            await self._observer.observe_hosts(sorted(self._observer.network.hosts_to_observe(now) - self._scheduler.hosts))
+        since_refresh = now - self._refreshed_at
+        refresh_is_due = since_refresh >= _refresh_interval(view)
+        if report.ready and since_refresh < RESYNC * self._pace.factor():
+            probing = self._observer.network.hosts_to_observe(now)
+            await self._observer.observe_hosts(sorted(probing - self._scheduler.hosts))
             await self._observer.observe_cluster()  # nothing else is going on that could wait for this
             return
         if report.ready:
             await self.refresh(records=self._records_due(view))
             return
-        if due and self._scheduler.idle and not self.settling(now):
+        if refresh_is_due and self._scheduler.idle and not self.settling(now):
             await self.refresh()
             return
         if view.problems:
             await self._observer.load_records()
         known = self._observer.observations
         watched = self._scheduler.blocked | _watched(view, plans) | self._observer.network.hosts_to_observe(now)
-        failing = {n for n, o in known.items() if o.error is not None and o.retry_at <= now}
-        under_repair = {n for n in self._under_repair(view, report) if now - known[n].observed_at >= REPAIR}
-        stale = {n for n, o in known.items() if now - o.observed_at >= RESYNC}
+        failing = {name for name, seen in known.items() if seen.error is not None and seen.retry_at <= now}
+        under_repair = {name for name in self._under_repair(view, report) if now - known[name].observed_at >= REPAIR}
+        stale = {name for name, seen in known.items() if now - seen.observed_at >= RESYNC}
         self._background.observe_hosts(sorted((watched | failing | under_repair | stale) - self._scheduler.hosts))
         if view.initialized:
             self._background.observe_cluster()
 
     def _records_due(self, view: ClusterView) -> bool:
-        """Reading an idle cluster's records takes eight requests. Slowed clusters take turns, so that they do not all ask at once."""
+        """Count a round of an idle cluster, and return True if its records are to be read in this round.
+
+        Reading them takes eight requests. Slowed clusters take turns, so that they do not all ask at once.
+        """
         self._idle_rounds += 1
         rounds = min(int(self._pace.factor()), RECORDS_ROUNDS)
-        return (self._idle_rounds + zlib.crc32(f"{view.namespace}/{view.name}".encode())) % rounds == 0
+        offset = zlib.crc32(f"{view.namespace}/{view.name}".encode())
+        return (self._idle_rounds + offset) % rounds == 0
 
     async def refresh(self, *, records: bool = True) -> None:
         """Observe everything, or all but the records. Hosts with a running action follow later."""
@@ -145,27 +163,58 @@ class Polling:
         self._refreshed_at = monotonic()
         await self._observer.observe_all(skip=busy, records=records)
         self._observer.stale |= busy - {""}
-        self._resolver.forget_others()
+        self._resolver.forget_outdated()
 
     def _under_repair(self, view: ClusterView, report: Report) -> set[str]:
-        """Hosts that a person may be repairing right now. Observing them often costs little and shows the repair at once."""
-        found = {n for n, o in self._observer.observations.items() if o.error is not None and o.error.reason in CREDENTIAL_REASONS}
+        """Return the hosts that a person may be repairing: their credentials are refused, or they fail preflight.
+
+        Observing them often costs little and shows the repair at once.
+        """
+        found = set()
+        for name, observation in self._observer.observations.items():
+            if observation.error is not None and observation.error.reason in CREDENTIAL_REASONS:
+                found.add(name)
         for problem in report.problems:
-            if problem.excludes:
-                found |= {h.name for h in view.desired if not h.claimed} if problem.cluster else {problem.host}
+            if not problem.excludes:
+                continue
+            if problem.cluster:
+                found |= {host.name for host in view.desired if not host.claimed}
+            else:
+                found.add(problem.host)
         return found & self._observer.observations.keys()
+
+
+def _refresh_interval(view: ClusterView) -> float:
+    """Return the seconds between two observations of everything, for a cluster that is not Ready."""
+    return RESYNC / 4 if view.initialized else RESYNC
+
+
+def _is_unhealthy(view: ClusterView) -> bool:
+    """Return True for a cluster that exists and is not healthy."""
+    return view.initialized and not view.healthy
 
 
 def _waiting_for_people(plans: Mapping[str, PhasePlan]) -> set[str]:
     """Return the keys of the actions that wait for a person."""
-    actions = (action for plan in plans.values() for action in plan.actions)
+    actions = all_actions(plans)
     return {action.key for action in actions if action.awaited is not None and action.awaited.kind is Kind.PERSON}
 
 
 def _watched(view: ClusterView, plans: Mapping[str, PhasePlan]) -> set[str]:
-    """Hosts whose next observation may let a waiting action begin: those that it names, and those whose etcd did not answer. Changes of other
-    control-plane hosts wait for it."""
-    waiting = [a for p in plans.values() for a in p.actions if a.waiting_for]
-    named = {name for a in waiting for name in a.watch}
-    facts = ((h.name, h.facts) for h in view.joined_control_plane if waiting and h.facts is not None)
-    return named | {name for name, known in facts if known.etcd is None or not known.etcd.healthy}
+    """Return the hosts whose next observation may let a waiting action begin.
+
+    These are the hosts that it names, and those whose etcd did not answer: changes of other control-plane hosts wait
+    for that member.
+    """
+    waiting = [action for action in all_actions(plans) if action.waiting_for]
+    if not waiting:
+        return set()
+    names: set[str] = set()
+    for action in waiting:
+        names.update(action.watch)
+    for host in view.joined_control_plane:
+        if host.facts is None:
+            continue
+        if host.facts.etcd is None or not host.facts.etcd.healthy:
+            names.add(host.name)
+    return names

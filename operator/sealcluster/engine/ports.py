@@ -1,4 +1,4 @@
-"""What the engine is given: the desired state of one cluster, and the adapters for everything outside."""
+"""Defines what the engine is given: the desired state of one cluster, and the adapters for everything outside."""
 
 from __future__ import annotations
 

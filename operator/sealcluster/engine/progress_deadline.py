@@ -1,28 +1,33 @@
-"""Progress deadline: reports actions whose precondition has not been met for 10 minutes. They start by themselves once it is."""
+"""Reports actions whose precondition has not been met for 10 minutes. They start by themselves once it is."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
+from sealcluster.engine.planner import all_actions
 from sealcluster.phases import Phase
 
 DEADLINE = 600.0
 """Seconds without progress."""
 GATE_DEADLINE = 3600.0
-"""Seconds after which objects that hold a gate need a person. Storage may copy for long without a change that its objects show."""
+"""Seconds after which objects that hold a gate need a person.
+
+Storage may copy for long without a change that its objects show.
+"""
 
 
 class ProgressDeadline:
-    """Knows since when nothing has changed, in monotonic seconds."""
+    """Remembers when the cluster last made progress, in monotonic seconds."""
 
     def __init__(self) -> None:
         self._progress_at = float("-inf")
-        self._plan: frozenset[tuple[str, str]] = frozenset()
+        self._plan: frozenset[tuple[str, str | None]] = frozenset()
 
     def exceeded(
         self,
@@ -32,55 +37,75 @@ class ProgressDeadline:
         running: Mapping[str, Action],
         problems: tuple[Problem, ...],
     ) -> tuple[Problem, ...]:
-        """Problems of the earliest phase that waits for something on a host; later phases wait for that phase.
+        """Return the problems of actions that still wait after `DEADLINE` seconds without progress.
 
-        There is progress while a job runs for the first time, or while the plan or its preconditions change. An action that waits for
-        something with a problem of its own is not reported.
+        Only the earliest phase that waits for something on a host is reported; later phases wait for that phase.
+        There is progress while a job runs for the first time, or while the plan or its preconditions change. An action
+        that waits for something with a problem of its own is not reported.
         """
-        plan = frozenset((a.key, a.waiting_for) for plan in plans.values() for a in plan.actions)
+        plan = frozenset((action.key, action.waiting_for) for action in all_actions(plans))
         if plan != self._plan or self._progressing(view, running):
-            self._plan, self._progress_at = plan, view.monotonic
+            self._plan = plan
+            self._progress_at = view.monotonic
         waited = view.monotonic - self._progress_at
         if waited < DEADLINE:
             return ()
         cycle = cycle_of_waits(plans, running)
         if cycle and not any(problem.terminal for problem in problems):
             return (_deadlock(cycle),)
-        waiting = [a for plan in plans.values() for a in plan.actions if a.waiting_for and not _explained(a, problems)]
-        if at_gates := next((a for a in waiting if isinstance(a.waiting_for, GateWait)), None):
-            return (_closed_gate(view, at_gates, waited),)
-        first = [a for a in waiting if a.watch] or waiting
-        return tuple(_problem(a, phases[a.phase]) for a in first if a.phase == first[0].phase)
+        waiting = [action for action in all_actions(plans) if action.waiting_for and not _explained(action, problems)]
+        if not waiting:
+            return ()
+        for action in waiting:
+            if isinstance(action.waiting_for, GateWait):
+                return (_closed_gate(view, action, waited),)
+        waiting_for_hosts = [action for action in waiting if action.watch]
+        overdue = waiting_for_hosts or waiting
+        earliest = overdue[0].phase
+        return tuple(_timed_out(action, phases[earliest]) for action in overdue if action.phase == earliest)
 
     @staticmethod
     def _progressing(view: ClusterView, running: Mapping[str, Action]) -> bool:
-        if view.spec.paused or any(a.key not in view.failures for a in running.values()):
+        """Return True while the cluster is paused, an action runs that has not failed before, or a job runs."""
+        if view.spec.paused or any(action.key not in view.failures for action in running.values()):
             return True
-        return any(job.state == "running" for host in view.hosts.values() if host.facts for job in host.facts.jobs.values())
+        return any(_runs_a_job(host.facts) for host in view.hosts.values() if host.facts)
+
+
+def _runs_a_job(facts: HostFacts) -> bool:
+    return any(job.state == "running" for job in facts.jobs.values())
 
 
 def _explained(action: Action, problems: tuple[Problem, ...]) -> bool:
-    """True if another problem explains the wait: any problem for an action that waits for other actions, else a problem of its hosts."""
+    """Return True if one of these problems explains why the action waits.
+
+    Any problem does for an action that waits for other actions. For one that watches hosts, the problem must concern
+    these hosts or the whole cluster.
+    """
     if not action.watch:
         return bool(problems)
     involved = {action.host, *action.watch, action.waiting_on}
-    return any(p.cluster or p.host in involved for p in problems)
+    return any(problem.cluster or problem.host in involved for problem in problems)
 
 
 def _deadlock(cycle: tuple[Action, ...]) -> Problem:
+    """Return the problem for actions that wait for each other."""
     remedy = "take back the latest edit or request, and make it again when the cluster is Ready; please report this message as a bug"
     text = f"steps wait for each other: {describe_cycle(cycle)}"
     return Problem(Reason.WAIT_TIMED_OUT, text, phase=cycle[0].phase, remedy=remedy, cluster=True)
 
 
 def _closed_gate(view: ClusterView, action: Action, waited: float) -> Problem:
+    """Return the problem for an action that waits at the gates. It is terminal after an hour, or for a mistake."""
     is_mistake = view.gates is not None and view.gates.mistake
-    minutes = (GATE_DEADLINE if waited >= GATE_DEADLINE else DEADLINE) / 60
-    text = f"{action.host} has waited for more than {minutes:.0f} minutes for {action.waiting_for}"
-    return Problem(Reason.GATE_CLOSED, text, action.host, action.phase, terminal=is_mistake or waited >= GATE_DEADLINE)
+    is_overdue = waited >= GATE_DEADLINE
+    deadline = GATE_DEADLINE if is_overdue else DEADLINE
+    text = f"{action.host} has waited for more than {deadline / 60:.0f} minutes for {action.waiting_for}"
+    return Problem(Reason.GATE_CLOSED, text, action.host, action.phase, terminal=is_mistake or is_overdue)
 
 
-def _problem(action: Action, phase: Phase) -> Problem:
+def _timed_out(action: Action, phase: Phase) -> Problem:
+    """Return the problem for an action that has waited for longer than `DEADLINE`."""
     where = f" on {action.host}" if action.host else ""
     return Problem(
         phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT,

@@ -1,7 +1,7 @@
 """Notices within seconds when a Secret or ConfigMap that a failing cluster refers to has changed.
 
-Nothing is watched while the cluster is healthy, and never all Secrets of a namespace: only the versions of those that the spec names. (SSH
-credentials need no watch: hosts that refuse them are observed again every few seconds.)
+Nothing is watched while the cluster is healthy, and never all Secrets of a namespace: only the versions of those that
+the spec names. (SSH credentials need no watch: hosts that refuse them are observed again every few seconds.)
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ log = logging.getLogger("sealcluster.engine")
 
 
 class ReferenceWatch:
-    """Knows the versions that the last attempt used."""
+    """Compares the versions of referenced Secrets and ConfigMaps with those that the last attempt used."""
 
     def __init__(self, management: Management, clock: Clock, texts: Mapping[Place, str]) -> None:
         self._management = management
@@ -32,12 +32,15 @@ class ReferenceWatch:
         self._known: dict[tuple[str, str], str] = {}
 
     async def used(self, spec: SealClusterSpec) -> None:
-        """Record the versions of the pull Secrets before they are read. Any other version counts as a change from now on."""
-        for kind, name in _pulling(spec):
+        """Record the versions of the pull Secrets before they are read. From now on, any other one is a change."""
+        for kind, name in _pull_secrets(spec):
             self._known[kind, name] = await self._management.stamp(kind, name)
 
     async def watch(self, failing_spec: Callable[[], SealClusterSpec | None], wake: Callable[[], None]) -> None:
-        """Run for ever. `failing_spec` returns the spec while something is failing. `wake` is called when an object that it names has changed."""
+        """Call `wake` whenever a Secret or ConfigMap that a failing spec names has changed. Runs for ever.
+
+        `failing_spec` returns the spec while something is failing, and otherwise None.
+        """
         while True:
             await self._clock.sleep(INTERVAL)
             spec = failing_spec()
@@ -45,18 +48,20 @@ class ReferenceWatch:
                 if spec is not None and await self._changed(spec):
                     log.info("a Secret or ConfigMap that the spec names has changed; retrying now")
                     wake()
-            except SealError as error:
-                log.debug("checking versions of Secrets: %s", error)  # the management plane is down; the next check will tell
+            except SealError as error:  # the management plane is down; the next check will tell
+                log.debug("checking versions of Secrets: %s", error)
 
     async def _changed(self, spec: SealClusterSpec) -> bool:
-        names = (*_pulling(spec), *dict.fromkeys(place[:2] for place in spec.referenced_texts()))
-        found = dict(zip(names, await asyncio.gather(*(self._management.stamp(*name) for name in names)), strict=True))
+        """Read the versions of what the spec refers to, and return True if a change makes a retry worthwhile."""
+        names = (*_pull_secrets(spec), *dict.fromkeys(place[:2] for place in spec.referenced_texts()))
+        stamps = await asyncio.gather(*(self._management.stamp(*name) for name in names))
+        found = dict(zip(names, stamps, strict=True))
         # An unknown version may be newer than the one that was read.
         changed = {name for name, stamp in found.items() if self._known.get(name) != stamp}
         self._known = found
         # For the API server's files, the text decides: a needless retry of refused ones would stop an API server.
         files = spec.api_server_places().values()
-        others = (*_pulling(spec), *(place[:2] for place in spec.referenced_texts() if place not in files))
+        others = (*_pull_secrets(spec), *(place[:2] for place in spec.referenced_texts() if place not in files))
         if not changed.isdisjoint(others):
             return True
         for place in files:
@@ -65,5 +70,6 @@ class ReferenceWatch:
         return False
 
 
-def _pulling(spec: SealClusterSpec) -> tuple[tuple[str, str], ...]:
+def _pull_secrets(spec: SealClusterSpec) -> tuple[tuple[str, str], ...]:
+    """Return the kind and the name of each of the spec's pull Secrets."""
     return tuple(("Secret", str(reference.name)) for reference in spec.pull_secret_refs)

@@ -1,4 +1,7 @@
-"""Runs actions: each as soon as it can, those of one queue one after another. Stopping an action is always safe."""
+"""Runs actions: each as soon as it can, and those of one queue one after another.
+
+Stopping an action is always safe.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +17,14 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.action_results import ActionResults
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.observer import Observer
-from sealcluster.engine.planner import Planner
+from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.phases import Context
 
 log = logging.getLogger("sealcluster.engine")
 
 
 class Scheduler:
-    """The running actions of one engine, by queue."""
+    """Starts, cancels and collects the actions of one engine. Each queue has at most one running action."""
 
     def __init__(
         self,
@@ -43,12 +46,12 @@ class Scheduler:
         self.blocked: set[str] = set()
         """Hosts with an orphaned job that kept an action from starting."""
         self.fenced: Fenced | None = None
-        """Set when another operator took over. The engine then ends."""
+        """Set when another operator has raised the fencing number. The engine then ends."""
 
     @property
     def hosts(self) -> frozenset[str]:
         """Hosts with a running action. The empty name stands for the cluster."""
-        return frozenset(a.host for a in self.running.values())
+        return frozenset(action.host for action in self.running.values())
 
     @property
     def changing(self) -> dict[str, Action]:
@@ -65,49 +68,59 @@ class Scheduler:
         if self._observer.desired.spec.paused:
             return
         self.blocked.clear()
-        planned = [a for p in plans.values() for a in p.actions]
-        self._results.keep_only({key for a in (*planned, *self.running.values()) for key in (a.key, a.undoes)})
+        planned = list(all_actions(plans))
+        current_keys: set[str] = set()
+        for action in (*planned, *self.running.values()):
+            current_keys.update((action.key, action.undoes))
+        self._results.keep_only(current_keys)
         by_host: dict[str, list[Action]] = {}
         for action in self.running.values():
             by_host.setdefault(action.host, []).append(action)
         acting = {name for name in plans if self._planner.may_act(view, name)}
         for action in planned:
-            if action.phase not in acting:
+            if action.phase not in acting or action.waiting_for:
                 continue
-            if action.waiting_for or action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
+            if action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
                 continue
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):
                 self.blocked.add(action.host)
                 continue
             if action.type.changes_members and any(other.type.changes_members for other in self.running.values()):
                 continue
-            if self._results.ineffective(action):
+            if self._results.fail_if_futile(action):
                 continue
             self.running[action.queue] = action
             by_host.setdefault(action.host, []).append(action)
             self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
 
     async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
-        """Carry out these actions side by side, after all others were stopped."""
+        """Carry out these actions concurrently, after all others were stopped."""
         await asyncio.gather(*(self._apply(view, action) for action in actions))
 
     def _blocked_by_job(self, view: ClusterView, action: Action, ours: Sequence[Action]) -> bool:
-        """True if an orphaned job blocks this action: one of an earlier operator, or one whose connection was lost.
+        """Return True if an orphaned job blocks this action: an earlier operator's, or one whose connection was lost.
 
-        An action that would start this very job may begin, and then waits for the job. `ours`: our running actions on this host.
-        Deletion is never blocked, because cleaning ends whatever runs.
+        `ours` has our running actions on this host. An exclusive job does not run beside them either. An action that
+        would start the orphaned job itself may begin, and then waits for it. Deletion is never blocked, because
+        cleaning ends whatever runs.
         """
         host = view.hosts.get(action.host)
         if host is None or host.facts is None or self._planner.is_teardown(action.phase):
             return False
-        exclusive, parallel = self._planner.exclusive_jobs, self._planner.parallel_jobs
-        jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"} - {action.job} - self._planner.background_jobs
-        ours = [a for a in ours if a.job not in self._planner.background_jobs]
+        exclusive = self._planner.exclusive_jobs
+        parallel = self._planner.parallel_jobs
+        background = self._planner.background_jobs
+        running_jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"}
+        other_jobs = running_jobs - {action.job} - background
+        ours = [own for own in ours if own.job not in background]
         if action.parallel:
-            return bool(jobs & (parallel | exclusive)) or any(a.job in exclusive for a in ours)
+            return bool(other_jobs & (parallel | exclusive)) or any(own.job in exclusive for own in ours)
         if action.job in exclusive and ours:
             return True
-        return bool(jobs - parallel) or (bool(jobs & parallel) and not ours)
+        if other_jobs - parallel:
+            return True
+        # Only parallel jobs are left. They are orphaned unless an action of ours runs on the host.
+        return bool(other_jobs) and not ours
 
     def pause(self) -> None:
         """Cancel everything: running jobs end on their hosts, and no action starts its next step."""
@@ -121,29 +134,44 @@ class Scheduler:
                 self._tasks[queue].cancel()
 
     def cancel_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> None:
-        """Cancel actions on hosts that are leaving, unless they are planned there. Their jobs end by themselves, or cleaning ends them; this is as safe
-        as a crash."""
+        """Cancel the actions that a deletion, or the removal of their host, has made obsolete.
+
+        Their jobs end by themselves, or cleaning ends them. This is as safe as a crash.
+        """
         for queue, action in self.running.items():
-            phase, host = self._planner.phases[action.phase], view.hosts.get(action.host)
-            leaving = host is not None and host.leaving and not phase.acts_on_leaving_hosts
-            planned = leaving and any(a.key == action.key for a in plans.get(action.phase, PhasePlan()).actions)
-            if phase.cancel_on_deletion and (view.deleting or (leaving and not planned)):
+            if self._is_obsolete(view, plans, action):
                 self._tasks[queue].cancel()
 
+    def _is_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan], action: Action) -> bool:
+        """Return True if the cluster is being deleted, or the action's host is leaving and it is no longer planned."""
+        phase = self._planner.phases[action.phase]
+        if not phase.cancel_on_deletion:
+            return False
+        if view.deleting:
+            return True
+        host = view.hosts.get(action.host)
+        if host is None or not host.leaving or phase.acts_on_leaving_hosts:
+            return False
+        plan = plans.get(action.phase, PhasePlan())
+        return not any(planned.key == action.key for planned in plan.actions)
+
     async def wait(self, event: asyncio.Event, others: AbstractSet[asyncio.Task[None]], seconds: float) -> bool:
-        """Wait until an action or another task ends or the event is set. Returns False after `seconds` without any of these."""
+        """Wait until an action or another task ends, or the event is set. Return False if `seconds` pass first."""
         waiter = asyncio.create_task(event.wait())
         try:
-            done, _ = await asyncio.wait({*self._tasks.values(), *others, waiter}, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+            tasks = {*self._tasks.values(), *others, waiter}
+            done, _ = await asyncio.wait(tasks, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         finally:
             waiter.cancel()
         return bool(done)
 
     def collect(self) -> tuple[Action, ...]:
-        """Remove actions that have ended and return the cancelled ones. Raises errors that an action could not contain."""
+        """Remove the actions that have ended, and return the cancelled ones. Raises what they could not contain."""
         cancelled = []
-        for queue in [queue for queue, task in self._tasks.items() if task.done()]:
-            task, action = self._tasks.pop(queue), self.running.pop(queue)
+        ended = [queue for queue, task in self._tasks.items() if task.done()]
+        for queue in ended:
+            task = self._tasks.pop(queue)
+            action = self.running.pop(queue)
             self.progress.pop(queue, None)
             if task.cancelled():
                 cancelled.append(action)
@@ -174,16 +202,19 @@ class Scheduler:
             await self._observer.observe_cluster()
 
     async def _apply(self, view: ClusterView, action: Action) -> None:
-        """Carry out the action, then observe what it changed. It has ended only then; other actions do not wait for this."""
+        """Carry out the action, then observe what it changed.
+
+        The action has ended only after that observation. Other actions do not wait for it.
+        """
         await self._carry_out(view, action)
         if self.fenced is None:
             await self.refresh_after((action,))
 
     async def _carry_out(self, view: ClusterView, action: Action) -> None:
+        """Let the action's phase apply it within its budget, and record the result."""
         phase = self._planner.phases[action.phase]
-        log.info(
-            "%s: %s", phase.title, action.title, extra={"cluster": view.name, "host": action.host, "phase": action.phase, "why": action.why}
-        )
+        log_context = {"cluster": view.name, "host": action.host, "phase": action.phase}
+        log.info("%s: %s", phase.title, action.title, extra={**log_context, "why": action.why})
         try:
             async with self._observer.budgets.of(action):
                 await phase.apply(self._context(action, view), view, action)
@@ -196,12 +227,13 @@ class Scheduler:
         except ExceptionGroup as group:
             self._results.failed_together(action, group)
         except Exception as error:
-            log.exception("internal error", extra={"cluster": view.name, "host": action.host, "phase": action.phase})
-            self._results.broke(action, error)
+            log.exception("internal error", extra=log_context)
+            self._results.crashed(action, error)
         else:
             self._results.succeeded(action)
 
     def _context(self, action: Action, view: ClusterView) -> Context:
+        """Return the executor, the ports and the callbacks with which a phase applies this action."""
         observer = self._observer
 
         def progress(text: str) -> None:
@@ -213,7 +245,8 @@ class Scheduler:
         def remember_differences(host: str, lines: Sequence[str]) -> None:
             if lines:
                 observer.differences[host] = tuple(lines)
-                log.info("cleaned; differs from before the claim: %s", ", ".join(lines), extra={"cluster": view.name, "host": host})
+                log_context = {"cluster": view.name, "host": host}
+                log.info("cleaned; differs from before the claim: %s", ", ".join(lines), extra=log_context)
 
         return Context(
             self._executor.for_plan(view),

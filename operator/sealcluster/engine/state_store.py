@@ -1,4 +1,4 @@
-"""The state record of one cluster as this operator holds it: taken over under a new fencing number, changed by compare-and-swap."""
+"""Holds the state record of one cluster: acquired under a new fencing number, and changed by compare-and-swap."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import contextlib
 import logging
 from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
@@ -20,6 +19,9 @@ from sealcluster.rules.running_spec import before_change
 
 log = logging.getLogger("sealcluster.engine")
 
+WRITE_ATTEMPTS = 5
+"""Conflicts in a row after which a write fails."""
+
 
 @dataclass(eq=False)
 class _Change:
@@ -31,7 +33,7 @@ class _Change:
     """True once the change was written, or failed for good."""
 
     def apply_to(self, record: StateRecord) -> StateRecord:
-        """The record with this change. An error concerns only the caller of this change."""
+        """Return the record with this change. If it fails, keep the error for this caller and change nothing."""
         self.error = None
         try:
             return self.change(record)
@@ -49,8 +51,8 @@ class StateStore:
         self._version = ""
         self._state: StateRecord | None = None
         self._lock = asyncio.Lock()
-        self._freed = asyncio.Event()
-        """Set, and replaced by a new event, each time the lock is released."""
+        self._unlocked = asyncio.Event()
+        """Set, and replaced by a new event, each time the lock is unlocked."""
         self._changes: list[_Change] = []
         self._read_only = False
 
@@ -60,22 +62,27 @@ class StateStore:
         assert self._state is not None
         return self._state
 
-    async def take_over(
-        self, new_id: Callable[[], str], change: Callable[[StateRecord], StateRecord] = lambda record: record
+    async def acquire(
+        self,
+        new_id: Callable[[], str],
+        change: Callable[[StateRecord], StateRecord] = lambda record: record,
     ) -> StateRecord:
-        """Raise the fencing number. From now on, writes of an older operator fail, on hosts too. `change` is written with it."""
-        async with self._alone():
+        """Load or create the record, raise its fencing number, and write it together with `change`.
+
+        From now on, writes of an older operator fail, on hosts too.
+        """
+        async with self._locked():
             record, version = await self._management.load_state()
             if record is None:
                 record = StateRecord(cluster_id=new_id())
-            mine = change(_held(record, record.fence + 1, self._holder))
+            mine = change(_with_holder(record, record.fence + 1, self._holder))
             self._version = await self._management.save_state(mine, version)
             self._state = mine
             return mine
 
     async def peek(self) -> StateRecord:
-        """Read the record without taking the cluster over, for plans. Nothing can be changed afterwards."""
-        async with self._alone():
+        """Read the record without raising its fencing number, for plans. Nothing can be changed afterwards."""
+        async with self._locked():
             record, _ = await self._management.load_state()
             self._state = record or StateRecord(cluster_id="")
             self._read_only = True
@@ -87,20 +94,22 @@ class StateStore:
         return self._read_only
 
     async def update(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
-        """Compare-and-swap. After a conflict, read the record again and apply the change to it. Raises Fenced if the record is no longer ours.
+        """Apply a change by compare-and-swap, and return the new record. Raises Fenced if it is no longer ours.
 
-        Changes that are requested during a write go into the next one, all together: when thousands of hosts are claimed at the same time, the
-        record of thousands of hosts must not be written thousands of times. All callers of one write continue together, so that one pass of the
-        engine follows, not one for each.
+        After a conflict, the record is read again and the change is applied to that.
+
+        Changes that are requested during a write go into the next one, all together: when thousands of hosts are
+        claimed at the same time, the record of thousands of hosts must not be written thousands of times. All callers
+        of one write continue together, so that one pass of the engine follows, not one for each.
         """
         mine = _Change(change)
         self._changes.append(mine)
         try:
             while not mine.written:
                 if self._lock.locked():
-                    await self._freed.wait()
+                    await self._unlocked.wait()
                     continue
-                async with self._alone():
+                async with self._locked():
                     if not mine.written:
                         await self._write()
         finally:
@@ -111,19 +120,20 @@ class StateStore:
         return self.state
 
     @contextlib.asynccontextmanager
-    async def _alone(self) -> AsyncIterator[None]:
+    async def _locked(self) -> AsyncIterator[None]:
+        """Hold the lock, and afterwards wake all callers that wait for it at once."""
         async with self._lock:
             try:
                 yield
             finally:
-                freed, self._freed = self._freed, asyncio.Event()
-                freed.set()
+                unlocked, self._unlocked = self._unlocked, asyncio.Event()
+                unlocked.set()
 
     async def _write(self) -> None:
         """Write all changes that were requested so far, together."""
         batch, self._changes = self._changes, []
         try:
-            for _ in range(5):
+            for _ in range(WRITE_ATTEMPTS):
                 new = self.state
                 for change in batch:
                     new = change.apply_to(new)
@@ -140,25 +150,31 @@ class StateStore:
         except SealError as error:
             for change in batch:
                 change.error = error
-        except BaseException:
-            self._changes = [*batch, *self._changes]  # only this caller was cancelled; the others write their changes themselves
+        except BaseException:  # only this caller was cancelled; the others write their changes themselves
+            self._changes = [*batch, *self._changes]
             raise
         for change in batch:
             change.written = True
 
     async def _reload(self) -> None:
+        """Read the record again after a conflict. Raises Fenced if another operator holds it now."""
         record, version = await self._management.load_state()
         if record is None:
-            raise TransientError("reading the state record: it is gone; restore the Secret from a backup", reason=Reason.STATE_CONFLICT)
+            text = "reading the state record: it is gone; restore the Secret from a backup"
+            raise TransientError(text, reason=Reason.STATE_CONFLICT)
         if record.fence < self.state.fence:
             await self._replace_older(record, version)
             return
         if record.fence > self.state.fence or record.holder != self._holder:
-            raise Fenced(f"another operator ({record.holder}) took this cluster over with fencing number {record.fence}")
+            text = f"another operator ({record.holder}) took this cluster over with fencing number {record.fence}"
+            raise Fenced(text)
         self._state, self._version = record, version
 
     async def _replace_older(self, record: StateRecord, version: str) -> None:
-        """Somebody restored a record from before our take-over. Ours knows every host that was touched since then, so it is written again."""
+        """Write our record over an older one that somebody has restored.
+
+        Ours knows every host that was changed since that one was saved.
+        """
         log.warning(
             "the state record was replaced by an older one with fencing number %d; writing the newer one with number %d again",
             record.fence,
@@ -168,53 +184,73 @@ class StateStore:
         self._version = await self._management.save_state(self.state, version)
 
     async def raise_fence(self, above: int) -> None:
-        """Continue above a higher fencing number that a host has seen: this record is older than that."""
+        """Raise our fencing number above one that a host has seen, and mark the record as restored from a backup."""
         if self._read_only:
             return
         holder = self._holder
-        await self.update(lambda s: replace(_held(s, max(s.fence, above) + 1, holder), from_backup=True))
+
+        def raised(record: StateRecord) -> StateRecord:
+            fence = max(record.fence, above) + 1
+            return replace(_with_holder(record, fence, holder), from_backup=True)
+
+        await self.update(raised)
 
     async def outdate_backups(self) -> None:
-        """Raise our fencing number before the cluster's keys change. Hosts then show a higher one than operators with an earlier record take, also if
-        they restart before they reach a host."""
+        """Raise our fencing number by a wide step before the cluster's keys change.
+
+        Hosts then show a higher one than operators with an earlier record take, also if these restart before they
+        reach a host.
+        """
         holder = self._holder
-        await self.update(lambda s: _held(s, s.fence + TAKEOVERS, holder))
+        await self.update(lambda record: _with_holder(record, record.fence + TAKEOVERS, holder))
 
 
-def _held(record: StateRecord, fence: int, holder: str) -> StateRecord:
+def _with_holder(record: StateRecord, fence: int, holder: str) -> StateRecord:
     return replace(record, fence=fence, holder=holder)
 
 
 def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
-    """The record with `spec` as the last accepted one, unless it was changed during `kubeadm init` so that it does not fit the new cluster."""
-    return record if validate_change(record.made_from, spec) else _accepted(record, spec.dump())
+    """Return the record with `spec` as the last accepted one.
 
-
-def _accepted(record: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
-    record = with_changed_configs(record, spec.get("configs", ()))
-    return replace(before_change(record, spec), accepted=spec)
+    The record stays as it is if the spec was changed during `kubeadm init`, so that it does not fit the new cluster.
+    """
+    if validate_change(record.made_from, spec):
+        return record
+    dumped = spec.dump()
+    record = with_changed_configs(record, dumped.get("configs", ()))
+    return replace(before_change(record, dumped), accepted=dumped)
 
 
 def accepted_spec(record: StateRecord | None) -> SealClusterSpec | None:
-    """The last accepted spec; None if there is none, or if another release wrote one that this release cannot read."""
+    """Return the last accepted spec; None if there is none, or if this release cannot read what another one wrote."""
+    if record is None or not record.accepted:
+        return None
     try:
-        return SealClusterSpec.model_validate(record.accepted) if record is not None and record.accepted else None
+        return SealClusterSpec.model_validate(record.accepted)
     except ValueError:
         return None
 
 
 def immutable_values(record: StateRecord | None) -> Mapping[str, str]:
-    """The immutable parts of the spec that the cluster is made from, for `validate_change`; empty until the first host is touched."""
-    if record is None or record.init.initialized:
-        return record.made_from if record is not None else {}
-    spec = accepted_spec(record) if record.inventory else None
+    """Return the immutable parts of the spec that the cluster is made from, for `validate_change`.
+
+    There are none until the first host is in the inventory.
+    """
+    if record is None:
+        return {}
+    if record.init.initialized:
+        return record.made_from
+    if not record.inventory:
+        return {}
+    spec = accepted_spec(record)
     return built_into_hosts(spec) if spec is not None else {}
 
 
 async def created_from(management: Management, spec: SealClusterSpec) -> Mapping[str, str]:
-    """`immutable_values` of the stored record.
+    """Load the stored record, and return its `immutable_values`.
 
-    An early release did not record them. They are then taken from `spec`, the last one known, and recorded: the only write here.
+    An early release did not record them. They are then taken from `spec`, the last one known, and recorded: the only
+    write here.
     """
     record, version = await management.load_state()
     if record is not None and record.init.initialized and not record.made_from:

@@ -1,4 +1,7 @@
-"""Observes the local volumes of hosts that are about to be drained or cleaned. While there are none, it makes no request."""
+"""Observes the local volumes of hosts that are about to be drained or cleaned.
+
+While there are no such hosts, it makes no request.
+"""
 
 from __future__ import annotations
 
@@ -18,15 +21,15 @@ from sealcluster.engine.knowledge import Knowledge
 log = logging.getLogger("sealcluster.engine")
 
 REMOVAL_SECONDS = 10.0
-"""Time between looks while a host has to leave, because its removal depends on them."""
+"""Time between two readings while a host has to leave, because its removal depends on them."""
 DRAIN_SECONDS = 120.0
-"""Time between looks while hosts are only drained."""
+"""Time between two readings while hosts are only drained."""
 
 ByHost = Mapping[str, tuple[LocalVolume, ...]]
 
 
 class VolumeMonitor:
-    """Remembers the last look at the PersistentVolumes."""
+    """Remembers the PersistentVolumes that were read last."""
 
     def __init__(self, known: Knowledge) -> None:
         self._known = known
@@ -34,16 +37,18 @@ class VolumeMonitor:
         self._read_at = float("-inf")
 
     def forget(self) -> None:
-        """Look again with the next observation."""
+        """Make the next observation read the volumes again."""
         self._read_at = float("-inf")
 
     async def observe(self, cluster: ClusterFacts) -> ByHost:
-        """Return the volumes of each host in question. If they cannot be read, no host has an entry."""
+        """Return the volumes of each host that leaves or is drained. If they cannot be read, no host has an entry."""
         leaving = self._leaving()
         updating = (name for name, entry in self._known.state.inventory.items() if entry.drained_for_update)
         hosts = leaving.union(self._known.to_drain, updating)
-        is_due = monotonic() - self._read_at >= (REMOVAL_SECONDS if leaving else DRAIN_SECONDS)
-        if hosts and (is_due or not hosts <= self._found.keys()):
+        interval = REMOVAL_SECONDS if leaving else DRAIN_SECONDS
+        has_new_host = not hosts <= self._found.keys()
+        is_due = monotonic() - self._read_at >= interval or has_new_host
+        if hosts and is_due:
             self._read_at = monotonic()
             try:
                 self._found = await read_volumes(self._known.workload(), cluster, hosts)
@@ -54,6 +59,7 @@ class VolumeMonitor:
         return self._found
 
     def _leaving(self) -> set[str]:
+        """Return the hosts of the inventory that are being removed: all of them during a deletion."""
         known = self._known
         inventory = known.state.inventory
         if known.desired.deleting:
@@ -62,7 +68,10 @@ class VolumeMonitor:
 
 
 async def read_volumes(api: Workload, cluster: ClusterFacts, hosts: AbstractSet[str]) -> ByHost:
-    """Return the local volumes that each of these hosts can use. It takes one request, and one for each namespace with such a claim."""
+    """Return the local volumes that each of these hosts can use.
+
+    It takes one request, and one more for each namespace with a claim of such a volume.
+    """
     labels = {name: node.labels for name, node in cluster.nodes.items()}
     listed = local_volumes(await api.list_objects("v1", "PersistentVolume"), labels)
     volumes = sorted(volume for volume in listed if not hosts.isdisjoint(volume.hosts))

@@ -19,7 +19,7 @@ def simulate(scenario):
     async def main():
         management = FakeManagement(latency=1.0)
         record = StateStore(management, "me")
-        await record.take_over(lambda: "id")
+        await record.acquire(lambda: "id")
         await scenario(record, management)
 
     clock.run(main())
@@ -83,7 +83,7 @@ def test_who_is_cancelled_takes_no_other_with_it():
 
 def test_all_hear_of_a_take_over():
     async def scenario(record, management):
-        await StateStore(management, "other").take_over(lambda: "id")
+        await StateStore(management, "other").acquire(lambda: "id")
         results = await asyncio.gather(*(record.update(guests(n)) for n in "abc"), return_exceptions=True)
         assert [type(r) for r in results] == [Fenced] * 3
 
