@@ -225,7 +225,7 @@ def describe(report: Report | None) -> str:
     """Summarize a report in a few lines, for debugging."""
     if report is None:
         return "no report"
-    lines = [f"ready={report.ready} unhealthy={report.view.first_unhealthy!r} step={report.step}"]
+    lines = [f"ready={report.ready} unhealthy={report.view.first_unhealthy or ''!r} step={report.step}"]
     lines += [f"running {a.key}" for a in report.running.values()]
     for name, plan in report.plans.items():
         lines += [

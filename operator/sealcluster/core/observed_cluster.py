@@ -20,7 +20,7 @@ from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
-from sealcluster.core.waits import for_health
+from sealcluster.core.waits import Wait, for_health
 
 if TYPE_CHECKING:
     from sealcluster.api import SealClusterSpec
@@ -402,8 +402,8 @@ class ObservedCluster:
         )
 
     @cached_property
-    def first_unhealthy(self) -> str:
-        """The first thing that is not healthy, for people; empty if everything is."""
+    def first_unhealthy(self) -> Wait | None:
+        """The first thing that is not healthy, for people; None if everything is."""
         if not self.initialized:
             return for_health("the control plane")
         if not self.cluster.reachable:
@@ -415,7 +415,7 @@ class ObservedCluster:
             node = self.node(host)
             if not host.maintenance and (node is None or not node.ready):
                 return for_health(f"node {host.name} to be Ready", host.name)
-        return "" if self.cluster.dns_ready else for_health("CoreDNS")
+        return None if self.cluster.dns_ready else for_health("CoreDNS")
 
     @property
     def healthy(self) -> bool:

@@ -55,8 +55,8 @@ class Action:
     """Host on which it runs; empty: the cluster."""
     _: KW_ONLY
     why: str = ""
-    waiting_for: str | None = None
-    """What it waits for, as a `Wait`. It is None if the action can run now."""
+    waiting_for: Wait | None = None
+    """What it waits for. It is None if the action can run now."""
     waiting_on: str = ""
     """Host that must act first, where one is known."""
     subject: str = ""
@@ -156,7 +156,7 @@ class Problem:
 class Hold:
     """Why the records must not be applied to the cluster. Only snapshots of etcd are taken meanwhile."""
 
-    waiting_for: str
+    waiting_for: Wait
     problem: Problem | None = None
     """None if it ends by itself."""
     take_over: str = ""

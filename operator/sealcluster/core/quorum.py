@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import for_health
+from sealcluster.core.waits import Wait, for_health
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,27 +81,27 @@ def etcd_state(view: ClusterView) -> EtcdState:
     return EtcdState(tuple(m for m in members if not m.learner), tuple(m for m in members if m.learner), healthy)
 
 
-def reason_not_to_add(state: EtcdState) -> str:
-    """Returns what the addition of a member waits for; empty if it is safe now."""
+def reason_not_to_add(state: EtcdState) -> Wait | None:
+    """Returns what the addition of a member waits for; None if it is safe now."""
     if not state.voters:
         return for_health("etcd to answer")
     if state.learners:
         return for_health(f"etcd member {state.learners[0].name or state.learners[0].id} to become a voter")
     unhealthy = sorted(m.name for m in state.voters if m.name not in state.healthy)
     if state.healthy_voters == len(state.voters) == 1:
-        return ""  # The second member adds no fault tolerance, but it is the only way from one member to three.
+        return None  # The second member adds no fault tolerance, but it is the only way from one member to three.
     after = len(state.voters) + 1
     if state.healthy_voters < _majority(after):
         counts = f"{state.healthy_voters} of {len(state.voters)} are healthy, one more member needs {_majority(after)} of {after}"
         return for_health(f"more healthy etcd members: {counts} (unhealthy: {', '.join(unhealthy)})")
-    return ""
+    return None
 
 
-def reason_not_to_remove(state: EtcdState, name: str) -> str:
-    """Returns why the removal of this member would cost the quorum, with the numbers; empty if it is safe."""
+def reason_not_to_remove(state: EtcdState, name: str) -> str | None:
+    """Returns why the removal of this member would cost the quorum, with the numbers; None if it is safe."""
     member = state.member(name)
     if member is None or member.learner:
-        return ""
+        return None
     rest = [m for m in state.voters if m.name != name]
     if not rest:
         return f"removing the last etcd member {name} would destroy the cluster"
@@ -109,4 +109,4 @@ def reason_not_to_remove(state: EtcdState, name: str) -> str:
     need = _majority(len(rest))
     if healthy < need:
         return f"removing etcd member {name} would leave {healthy} healthy of {len(rest)} members, {need} are needed for quorum"
-    return ""
+    return None

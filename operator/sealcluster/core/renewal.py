@@ -6,7 +6,7 @@ import statistics
 
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import for_person
+from sealcluster.core.waits import Wait, for_person
 
 SHARE = 2 / 3
 """Part of a certificate's life after which it is renewed. The rest is time to repair whatever prevents the renewal."""
@@ -23,14 +23,14 @@ def clock_error(view: ClusterView) -> float:
     return statistics.median(skews) if skews else 0.0
 
 
-def wrong_clock(view: ClusterView) -> str:
-    """Why the operator must not sign certificates for a running cluster; empty if its clock is right.
+def wrong_clock(view: ClusterView) -> Wait | None:
+    """Return what the signing of certificates for a running cluster waits for; None if the operator's clock is right.
 
     Certificates that are valid only from tomorrow on would stop the cluster today.
     """
     error = clock_error(view)
     if abs(error) <= MAX_SKEW:
-        return ""
+        return None
     relation = "behind" if error > 0 else "ahead of"
     return for_person(f"the operator's clock to be right: it is {abs(error):.0f} s {relation} the control-plane hosts' clocks")
 

@@ -72,7 +72,7 @@ class FailureLog:
             async with asyncio.timeout(FINAL_WRITE):
                 await self._write()
         except (SealError, TimeoutError) as error:
-            log.warning("writing the failure log: %s", error or "it took too long")
+            log.warning("writing the failure log: %s", str(error) or "it took too long")
 
     async def _write(self) -> None:
         """Add the new failures to the Secret. If that fails or is cancelled, keep them for the next write."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from sealcluster.api import Host
+from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
@@ -71,7 +71,7 @@ class Knowledge:
     backup_store: BackupStore = field(init=False)
     _hosts: dict[str, Host] = field(default_factory=dict)
     """The spec's hosts by name."""
-    _indexed_spec_id: int = 0
+    _indexed_spec: SealClusterSpec | None = None
     """The `id` of the spec that `_hosts` was made from."""
 
     def __post_init__(self) -> None:
@@ -82,9 +82,9 @@ class Knowledge:
     def host_spec(self, name: str) -> Host | None:
         """Return the host in the spec, or None. An index avoids a walk over 2,000 hosts each time."""
         spec = self.desired.spec
-        if self._indexed_spec_id != id(spec):
+        if self._indexed_spec is not spec:
             self._hosts = {str(host.name): host for host in spec.hosts}
-            self._indexed_spec_id = id(spec)
+            self._indexed_spec = spec
         return self._hosts.get(name)
 
     @property

@@ -21,6 +21,7 @@ from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, Restart
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.certificates import (
@@ -163,7 +164,7 @@ class Certificates(Phase):
             why = _describe_missing(host.missing_certificates)
         else:
             why = f"two thirds of their life have passed: {_abbreviate(certificates_to_renew(view, host))}"
-        waiting_for: str | None = wrong_clock(view)
+        waiting_for = wrong_clock(view)
         if not waiting_for and not expires_soon(view, host):
             waiting_for = _renewal_waits_for(view, host)
         return Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for)
@@ -258,7 +259,7 @@ def _validity(view: ClusterView, plan: PhasePlan) -> ConditionValue:
         return ConditionValue.true() if view.initialized else ConditionValue.unknown()
     expiry, name = min(expiries)
     now = view.now + clock_error(view)
-    waiting_for: str | None = wrong_clock(view)
+    waiting_for = wrong_clock(view)
     if not waiting_for:
         waiting_for = next((action.waiting_for for action in plan.actions if action.host == name), None)
     why = f"; its renewal waits for {waiting_for}" if waiting_for else ""
@@ -287,7 +288,7 @@ def certificates_to_renew(view: ClusterView, host: HostView) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
-def _renewal_waits_for(view: ClusterView, host: HostView) -> str | None:
+def _renewal_waits_for(view: ClusterView, host: HostView) -> Wait | None:
     """Return what a renewal waits for while the certificates are not about to expire."""
     # The images may add names to the certificates, and an update replaces the kubeadm that makes the requests.
     names_known = bool(view.adopted or view.desired_images(host))

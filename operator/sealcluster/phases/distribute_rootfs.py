@@ -22,6 +22,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB, ROOTFS_FILES_JOB, ROOTFS_P
 from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import PARTS_JOB
@@ -321,8 +322,8 @@ def _offers_to_peers(host: HostView) -> bool:
     return host.facts is not None and EXCHANGE_PORT in host.facts.listening
 
 
-def _waiting_for_pki(view: ClusterView) -> str | None:
-    """Return what an action that needs the cluster's keys waits for, as a plain text; None once they exist."""
+def _waiting_for_pki(view: ClusterView) -> Wait | None:
+    """Return what an action that needs the cluster's keys waits for; None once they exist."""
     if view.pki is None:
-        return "the certificate authorities and the registry's password"
+        return waits.for_step("the certificate authorities and the registry's password", waits.AUTHORITIES.awaited.phase)
     return None

@@ -115,7 +115,7 @@ class JoinControlPlane(Phase):
         view: ClusterView,
         host: HostView,
         kind: ActionType,
-        waiting_for: str | None,
+        waiting_for: Wait | None,
         watch: tuple[str, ...],
     ) -> Action:
         """Return the action of this kind for a host that is to join."""
@@ -137,7 +137,7 @@ class JoinControlPlane(Phase):
         """Return whether this host is joining, by an action of ours or by a job that an earlier operator began."""
         return self.key(host.name, JOIN) in view.running_keys or bool(running_job(host, JOIN_JOB))
 
-    def _next_step(self, view: ClusterView, host: HostView) -> tuple[ActionType, str | None]:
+    def _next_step(self, view: ClusterView, host: HostView) -> tuple[ActionType, Wait | None]:
         """Return the kind of this host's next action, and what that waits for apart from its turn."""
         if self.key(host.name, JOIN) in view.running_keys:
             return JOIN, None
@@ -157,7 +157,7 @@ class JoinControlPlane(Phase):
         return JOIN, self._missing_for_join(view, host)
 
     @staticmethod
-    def _missing_for_join(view: ClusterView, host: HostView) -> str | None:
+    def _missing_for_join(view: ClusterView, host: HostView) -> Wait | None:
         """Return what the host or the cluster still lacks for the join, or None if the join can start."""
         if not bootstrapped(view, host):
             return waits.ITS_BOOTSTRAP
@@ -171,10 +171,10 @@ class JoinControlPlane(Phase):
             return waits.for_person("the keys that encrypt Secrets", host.name)
         if closed_ports(view, host):
             return CLOSED_PORTS
-        return reason_not_to_add(etcd_state(view)) or None
+        return reason_not_to_add(etcd_state(view))
 
     @staticmethod
-    def _clean_up_step(view: ClusterView, host: HostView) -> tuple[ActionType, str | None]:
+    def _clean_up_step(view: ClusterView, host: HostView) -> tuple[ActionType, Wait | None]:
         """Return the kind of the next action after a failed join, and what that waits for.
 
         An interrupted join may have made the host a voter. Its etcd member is then removed before its data are wiped.
@@ -186,7 +186,7 @@ class JoinControlPlane(Phase):
         if member is None or member.learner:
             return RESET, None
         if refusal := reason_not_to_remove(etcd, member.name):
-            return DROP, refusal
+            return DROP, waits.for_health(f"more healthy etcd members: {refusal}")
         return DROP, _api_server_wait(view)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

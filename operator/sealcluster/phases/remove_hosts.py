@@ -78,7 +78,7 @@ class Step:
     """The next action for one leaving host, and what it waits for."""
 
     kind: ActionType
-    waiting_for: str | None = None
+    waiting_for: Wait | None = None
     waiting_on: str = ""
     """The host that must act first, where one is known."""
     on: str = ""
@@ -209,7 +209,7 @@ class RemoveHosts(Phase):
         message = f"the Node of {host.name} was deleted, and the host cannot join again: {refusal}"
         return replace(problem, message=message, remedy=remedy)
 
-    def _wait_for_etcd_changes(self, view: ClusterView, host: HostView, planned: list[Action], on: str) -> str | None:
+    def _wait_for_etcd_changes(self, view: ClusterView, host: HostView, planned: list[Action], on: str) -> Wait | None:
         """Return the wait for another change of etcd's members, or None if the host's member can be removed now.
 
         The members change one at a time: by a removal here, a join of ours, or a join that an earlier operator began.

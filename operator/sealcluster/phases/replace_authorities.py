@@ -234,7 +234,7 @@ def _first_unready_node(view: ClusterView) -> str | None:
     return None
 
 
-def _change_waits_for(view: ClusterView, host: HostView) -> str | None:
+def _change_waits_for(view: ClusterView, host: HostView) -> Wait | None:
     """Return what the change of a control-plane host to the new CAs waits for, apart from its turn.
 
     It does not wait for certificates that are only due. They are renewed afterwards.

@@ -62,7 +62,7 @@ class ReplaceEncryptionKey(Phase):
             actions = () if new_key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why_not)
             return PhasePlan(actions, (self._problem(why_not, remedy),))
         if new_key not in names:
-            return self._step(ADD, done=0, why="it was requested", waiting_for=view.first_unhealthy or None)
+            return self._step(ADD, done=0, why="it was requested", waiting_for=view.first_unhealthy)
         wait = _reason_to_await_reload(view)
         if names[0] != new_key:  # the first key encrypts
             wait = wait or _reason_to_await_join(view)
@@ -81,7 +81,7 @@ class ReplaceEncryptionKey(Phase):
         text = f"replacing the key that encrypts Secrets: {why}"
         return Problem(Reason.PKI_INVALID, text, phase=self.name, remedy=remedy, cluster=True)
 
-    def _step(self, kind: ActionType, *, done: int, why: str, waiting_for: str | None) -> PhasePlan:
+    def _step(self, kind: ActionType, *, done: int, why: str, waiting_for: Wait | None) -> PhasePlan:
         """Plan one of the three steps. `done` counts those before it."""
         return PhasePlan((Action(self.name, kind, why=why, waiting_for=waiting_for),), done=done, total=3)
 

@@ -34,7 +34,7 @@ def state(voters, unhealthy=(), learners=()):
     ],
 )
 def test_a_member_is_added_only_if_the_larger_cluster_has_quorum_without_it(voters, unhealthy, learners, allowed):
-    assert (reason_not_to_add(state(voters, unhealthy, learners)) == "") is allowed
+    assert (reason_not_to_add(state(voters, unhealthy, learners)) is None) is allowed
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_a_member_is_added_only_if_the_larger_cluster_has_quorum_without_it(vote
     ],
 )
 def test_a_member_is_removed_only_if_the_others_have_quorum(voters, unhealthy, removed, allowed):
-    assert (reason_not_to_remove(state(voters, unhealthy), removed) == "") is allowed
+    assert (reason_not_to_remove(state(voters, unhealthy), removed) is None) is allowed
 
 
 def test_the_reason_contains_the_numbers():
@@ -66,7 +66,7 @@ def test_the_reason_contains_the_numbers():
 @given(st.integers(1, 9), st.sets(st.integers(1, 9)), st.integers(1, 9))
 def test_quorum_remains_after_every_allowed_removal(voters, unhealthy, removed):
     before = state(voters, tuple(f"m{n}" for n in unhealthy))
-    if reason_not_to_remove(before, f"m{removed}") == "" and before.member(f"m{removed}"):
+    if reason_not_to_remove(before, f"m{removed}") is None and before.member(f"m{removed}"):
         rest = [m for m in before.voters if m.name != f"m{removed}"]
         healthy = sum(1 for m in rest if m.name in before.healthy)
         assert healthy >= len(rest) // 2 + 1

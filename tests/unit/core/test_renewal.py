@@ -34,7 +34,7 @@ def with_skews(*skews):
     ("skews", "right"), [((0, 0, 0), True), ((29, 29, 31), True), ((0, 0, 9e9), True), ((-31,), False), ((1, 40, 50), False)]
 )
 def test_the_median_of_the_hosts_tells_whether_the_operators_clock_is_right(skews, right):
-    assert (wrong_clock(with_skews(*skews)) == "") is right
+    assert (wrong_clock(with_skews(*skews)) is None) is right
 
 
 def test_the_message_says_which_way():

@@ -43,28 +43,28 @@ def test_nothing_is_planned_before_its_time():
 
 
 def test_one_host_at_a_time():
-    assert planned(cluster("m1", "m2")) == {"m1": (RENEW, ""), "m2": (RENEW, "the certificates of m1")}
+    assert planned(cluster("m1", "m2")) == {"m1": (RENEW, None), "m2": (RENEW, "the certificates of m1")}
 
 
 def test_a_renewal_ends_with_the_restart_before_the_next_begins():
     steps = {CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "done")}
     view = cluster("m2", steps=steps)
-    assert planned(view) == {"m1": (RESTART, ""), "m2": (RENEW, "the certificates of m1")}
+    assert planned(view) == {"m1": (RESTART, None), "m2": (RENEW, "the certificates of m1")}
     restarted = {**steps, RESTART_CONTROLLERS_JOB: JournalEntry(RESTART_CONTROLLERS_JOB, "new", 1, "done")}
-    assert planned(cluster("m2", steps=restarted)) == {"m2": (RENEW, "")}
+    assert planned(cluster("m2", steps=restarted)) == {"m2": (RENEW, None)}
 
 
 def test_an_installation_that_was_interrupted_may_have_written_everything():
-    assert planned(cluster(steps={CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "started")})) == {"m1": (RESTART, "")}
+    assert planned(cluster(steps={CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "started")})) == {"m1": (RESTART, None)}
 
 
 def test_a_failed_installation_is_repeated_before_anything_restarts():
-    assert planned(cluster("m1", steps={CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "failed")})) == {"m1": (RENEW, "")}
+    assert planned(cluster("m1", steps={CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "failed")})) == {"m1": (RENEW, None)}
 
 
 def test_the_only_control_plane_host_restarts_too_and_says_so():
     (action,) = PHASE.plan(cluster(count=1, steps={CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "done")})).actions
-    assert (action.type, action.waiting_for) == (RESTART, "")
+    assert (action.type, action.waiting_for) == (RESTART, None)
     assert "there is no other control-plane host" in action.why
 
 
@@ -75,25 +75,25 @@ def test_every_api_server_must_answer():
 def test_hosts_that_are_down_do_not_let_the_others_expire():
     view = cluster("m1", unreachable=("m2",))
     error = Problem("HostUnreachable", "no answer", "m2")
-    assert planned(replace(view, hosts={**view.hosts, "m2": replace(view.hosts["m2"], error=error)})) == {"m1": (RENEW, "")}
+    assert planned(replace(view, hosts={**view.hosts, "m2": replace(view.hosts["m2"], error=error)})) == {"m1": (RENEW, None)}
 
 
 def test_missing_certificates_are_the_repair_of_a_silent_api_server():
     everything_down = cluster(lacking=("m1", "m2", "m3"), unhealthy=("m1", "m2", "m3"))
-    assert planned(everything_down)["m1"] == (RENEW, "")
+    assert planned(everything_down)["m1"] == (RENEW, None)
 
 
 def test_the_next_host_goes_first_while_a_failure_waits_for_its_retry():
     view = cluster("m1", "m2")
     failed = Failure(1, Problem("CertificateFailed", "it failed", "m1"), retry_at=view.monotonic + 60)
     view = replace(view, failures={PHASE.key("m1", RENEW): failed})
-    assert planned(view)["m2"] == (RENEW, "")
+    assert planned(view)["m2"] == (RENEW, None)
 
 
 def test_api_servers_restart_before_the_certificate_in_their_memory_expires():
     old = cluster(now=API_SERVER_LIFE * 0.67)
     assert planned(old) == {
-        "m1": (RESTART_API, ""),
+        "m1": (RESTART_API, None),
         "m2": (RESTART_API, "the certificates of m1"),
         "m3": (RESTART_API, "the certificates of m1"),
     }
@@ -103,7 +103,7 @@ def test_api_servers_restart_before_the_certificate_in_their_memory_expires():
 
 def test_an_api_server_that_has_outlived_its_certificate_is_restarted():
     names = ("m1", "m2", "m3")
-    assert planned(cluster(now=API_SERVER_LIFE * 1.1, unhealthy=names))["m1"] == (RESTART_API, "")
+    assert planned(cluster(now=API_SERVER_LIFE * 1.1, unhealthy=names))["m1"] == (RESTART_API, None)
 
 
 def test_a_hosts_wrong_clock_restarts_no_api_server_again_and_again():
