@@ -149,7 +149,8 @@ def it_starts_without_the_pod_network_and_repairs_it(own):
         machine.exec("rm -f /etc/cni/net.d/10-flannel.conflist")
     own.cluster.kubectl("delete", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns", "--wait=false")
     own.cluster.kubectl("delete", "pods", "-n", OWN[1], "--all", "--grace-period=0", "--force")
-    wait_for("the DaemonSet", lambda: own.cluster.get("daemonsets", "-n", "kube-flannel")["items"], 900, every=5)
+    wait_for("the fault to be named", lambda: "kube-flannel-ds is gone" in json.dumps(own.seal(*OWN).get("status")), 600, every=5)
+    own.cluster.kubectl("annotate", "sealcluster", OWN[0], "-n", OWN[1], "--overwrite", "sealcluster.io/retry=1")
     own.cluster.kubectl("rollout", "status", "deployment/coredns", "-n", "kube-system", "--timeout=600s", timeout=620)
     own.wait(*OWN)
 
