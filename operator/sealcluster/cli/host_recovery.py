@@ -42,7 +42,7 @@ from sealcluster.core.state import ImageRecord, StateRecord
 from sealcluster.engine import Ports, Report
 from sealcluster.images.builtin.recipe import revision_up_to, revisions
 from sealcluster.phases.application_images import ApplicationImages
-from sealcluster.rules.etcd.restore_checks import lost_quorum
+from sealcluster.rules.etcd.restore_checks import lost_quorum_problems
 
 EFFECT = "this state directory manages it from now on, and any other manager stops"
 _QUERY = FactsQuery(etcd=True, ssh_address=True)
@@ -97,7 +97,7 @@ def recover_from_host(
         print_message(f"the records of {records.name} are in {records.directory}")
         _require_referenced(records, found.cluster)
         report = observe(context, Request(found.cluster), images=False) if found.copied else _compare(context, records, found)
-    for problem in lost_quorum(report.view, patience=0.0):
+    for problem in lost_quorum_problems(report.view, patience=0.0):
         print_message(problem.message, problem.remedy)
         raise typer.Exit(errors.BLOCKED)
     converge_annotated(context, "recover", records, {}, wait)

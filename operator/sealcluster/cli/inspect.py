@@ -17,7 +17,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
-from sealcluster.rules.adoption.conversion import hosts_to_compare, still_foreign, target
+from sealcluster.rules.adoption.conversion import hosts_to_compare, target, without_rewritten_parts
 from sealcluster.rules.adoption.differences import Difference
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
@@ -56,7 +56,7 @@ def compare(context: Context, request: Request, view: ClusterView) -> list[Diffe
             async def inspect_host(host: HostView) -> tuple[str, HostInspection]:
                 assert host.spec is not None
                 async with slots:
-                    return host.name, still_foreign(view, host, await ports.hosts.host(await resolve(host.spec)).inspect())
+                    return host.name, without_rewritten_parts(view, host, await ports.hosts.host(await resolve(host.spec)).inspect())
 
             return dict(await asyncio.gather(*map(inspect_host, hosts)))
 

@@ -41,7 +41,7 @@ from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.status import StatusWriter
 from sealcluster.render.kubeadm.value_types import type_errors
-from sealcluster.rules.self_management import from_outside, refused_inside
+from sealcluster.rules.self_management import command_line_remedy, refused_inside
 from sealcluster.status.report import superseded
 
 log = logging.getLogger("sealcluster.controller")
@@ -372,7 +372,7 @@ class Reconciler:
                 await self._purge()
                 await self._release()
         elif self._inside and cluster.spec.deletion_policy is DeletionPolicy.RESET:
-            reset = from_outside(self.name, f"sealcluster delete {self.name} --reset")
+            reset = command_line_remedy(self.name, f"sealcluster delete {self.name} --reset")
             keep = "to keep the cluster and delete only this object, set spec.deletionPolicy to Retain"
             await self._leave_to_command_line(f"the operator cannot clean the hosts on which it runs; {reset}; {keep}")
         else:

@@ -167,5 +167,5 @@ class HostView:
 
     @property
     def claimed(self) -> bool:
-        """True if the host's owner file names a cluster. Preflight checks that it is this one."""
+        """True if the host's owner file names any cluster, this one or another. Preflight refuses the host of another."""
         return self.facts is not None and self.facts.owner is not None

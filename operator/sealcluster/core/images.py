@@ -101,9 +101,9 @@ class ImageInfo:
     """Text of regular UTF-8 files up to 64 KiB below etc/, manifests/, statics/ and charts/ and in the root directory.
     Config objects can change them."""
     opaque: tuple[str, ...] = ()
-    """Paths of all other regular files outside registry/."""
+    """Paths of the regular files outside registry/ that are neither in `small_files` nor templates, such as programs."""
     other_texts: Mapping[str, str] = field(default_factory=dict)
-    """Text of those that are UTF-8 of up to 1 MiB. A Config object can only replace the rest."""
+    """Text of the files in `opaque` that are UTF-8 of up to 1 MiB. A Config object can only replace the rest."""
     configs: tuple[Mapping[str, object], ...] = ()
     """Config documents of the image's own ``config.yml``."""
     registry: RegistryTree = field(default_factory=RegistryTree)

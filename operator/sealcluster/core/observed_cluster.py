@@ -276,7 +276,7 @@ class ObservedCluster:
 
     @cached_property
     def leader(self) -> HostView | None:
-        """A reachable control-plane host whose API server answers. Any will do; the first in the spec's order is taken."""
+        """A reachable control-plane host whose API server answers: the first in the spec's order. It need not be etcd's leader."""
         for host in self.serving_control_plane:
             if host.facts is not None and host.name in self.cluster.ready_control_plane and not host.maintenance:
                 return host

@@ -72,7 +72,7 @@ def unused_value(state: StateRecord, annotation: str, value: str) -> str:
     return next(other for other in others if not is_served(state, annotation, other))
 
 
-def with_digests(state: StateRecord, annotation: str, *digests: str) -> StateRecord:
+def with_served_digests(state: StateRecord, annotation: str, *digests: str) -> StateRecord:
     """A copy in which the values with these digests are served."""
     served = tuple(dict.fromkeys((*state.served.get(annotation, ()), *(d[:_DIGEST_LENGTH] for d in digests))))
     if annotation == SNAPSHOT_ANNOTATION:
@@ -85,7 +85,7 @@ def with_served(state: StateRecord, annotation: str, value: str) -> StateRecord:
 
     Call it before the value becomes the latest one: earlier releases remembered only that.
     """
-    state = with_digests(state, annotation, *(digest(text) for text in (latest(state, annotation), value) if text))
+    state = with_served_digests(state, annotation, *(digest(text) for text in (latest(state, annotation), value) if text))
     return replace(state, refusals={key: refusal for key, refusal in state.refusals.items() if key != annotation})
 
 

@@ -368,7 +368,7 @@ class StateRecord(Record):
         return replace(self, init=init, changing=changing, inventory={k: v for k, v in self.inventory.items() if k != name})
 
     def with_released(self, *names: str) -> StateRecord:
-        """A copy that remembers that these hosts have left."""
+        """A copy that remembers that these hosts have left, because a restore of etcd may bring their Nodes back."""
         if not self.init.initialized:
             return self
         earlier = (name for name in self.released if name not in names)

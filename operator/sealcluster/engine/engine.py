@@ -30,7 +30,7 @@ from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.engine.polling import POLL, Pace, Polling
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.progress_deadline import ProgressDeadline
-from sealcluster.engine.records_guard import RecordsGuard, forbidden, held
+from sealcluster.engine.records_guard import RecordsGuard, phases_to_cancel, plans_under_hold
 from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.engine.scheduler import Scheduler
 from sealcluster.engine.state_store import StateStore, with_accepted
@@ -234,7 +234,7 @@ class Engine:
 
     def _plans(self, view: ClusterView) -> dict[str, PhasePlan]:
         """Return the plan of each phase. Actions that the view's hold forbids wait in them."""
-        return held(view, self._planner.phases, self._planner.plans(view))
+        return plans_under_hold(view, self._planner.phases, self._planner.plans(view))
 
     async def _decide(self) -> tuple[ClusterView, dict[str, PhasePlan], float]:
         """Compare the records with the hosts, and plan. Start again whenever that changes the records.
@@ -268,7 +268,7 @@ class Engine:
         view, plans, began = await self._decide()
         self._background.observe_backups()
         self._pace.count(self, len(view.hosts))
-        self._scheduler.cancel(forbidden(view, self._planner.phases))
+        self._scheduler.cancel(phases_to_cancel(view, self._planner.phases))
         self._observer.to_drain = _hosts_to_drain(plans)
         self._watch_gates(needed=waits_at_gates(plans) and not view.spec.paused)
         self._scheduler.cancel_obsolete(view, plans)

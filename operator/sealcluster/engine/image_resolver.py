@@ -20,7 +20,7 @@ from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.rules.add_on_checks import check_new_cluster
 from sealcluster.rules.add_on_inputs import given_values
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
-from sealcluster.rules.kubernetes_versions import reason_not_to_return
+from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 
 _Pull = Callable[[Request], Awaitable[ImageInfo]]
 
@@ -139,7 +139,7 @@ class ImageResolver:
         if not state.init.initialized or rootfs is None or not state.version:
             return ()
         if version_numbers(rootfs.version) < version_numbers(state.version):
-            why_not = reason_not_to_return(self._observer.view({}), rootfs.version)
+            why_not = reason_not_to_roll_back(self._observer.view({}), rootfs.version)
             if not why_not:
                 return ()
             raise TerminalError(

@@ -96,7 +96,10 @@ def _deadlock(cycle: tuple[Action, ...]) -> Problem:
 
 
 def _closed_gate(view: ClusterView, action: Action, waited: float) -> Problem:
-    """Return the problem for an action that waits at the gates. It is terminal after an hour, or for a mistake."""
+    """Return the problem for an action that waits at the gates, the user's health checks of objects in the cluster.
+
+    It is terminal after an hour, or if a gate has a mistake: it cannot be read, or it selects nothing.
+    """
     is_mistake = view.gates is not None and view.gates.mistake
     is_overdue = waited >= GATE_DEADLINE
     deadline = GATE_DEADLINE if is_overdue else DEADLINE

@@ -19,14 +19,14 @@ from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.key_reader import TIMEOUT, KeyReader
 from sealcluster.engine.observer import Observer
-from sealcluster.engine.take_over import before_import
+from sealcluster.engine.take_over import without_superseded_work
 from sealcluster.phases import Phase
 from sealcluster.rules import generations, running_spec, waits
 
 log = logging.getLogger("sealcluster.engine")
 
 
-def held(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhasePlan]) -> dict[str, PhasePlan]:
+def plans_under_hold(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhasePlan]) -> dict[str, PhasePlan]:
     """Return the plans with their actions waiting for the view's hold, if it has one. Snapshots go on.
 
     The actions stay in the plans, so that people can see what a take-over would do.
@@ -42,7 +42,7 @@ def held(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhaseP
     return result
 
 
-def forbidden(view: ClusterView, phases: Mapping[str, Phase]) -> set[str]:
+def phases_to_cancel(view: ClusterView, phases: Mapping[str, Phase]) -> set[str]:
     """Return the names of the phases whose running actions must end now, because the records turned out to be old."""
     needs_take_over = view.hold is not None and bool(view.hold.take_over)
     if not needs_take_over:
@@ -82,7 +82,7 @@ class RecordsGuard:
             return self._set_hold(view, None)
         if await self._keys.read(view):
             return True
-        newer = [generation for generation in generations.shown(view) if not state.knows(generation)]
+        newer = [generation for generation in generations.seen_by_hosts(view) if not state.knows(generation)]
         if newer and not self._store.read_only:
             newest = str(newer[0])
             is_recorded = state.from_backup and state.newer_generation == newest
@@ -102,7 +102,7 @@ class RecordsGuard:
         can_compare = keys_are_read and not lacks_a_witness
         may_write = can_compare and not self._store.read_only and not view.spec.paused
         if differences or unknown_keys:
-            hold = generations.outdated(view, differences, unknown_keys)
+            hold = generations.hold_for_outdated_records(view, differences, unknown_keys)
             if may_write and view.annotations.get(TAKE_OVER_ANNOTATION) == hold.take_over:
                 return await self._take_over(view, newer)
             return self._set_hold(view, hold)
@@ -111,9 +111,9 @@ class RecordsGuard:
         unconfirmed_backup = state.from_backup and lacks_a_witness
         if not keys_are_read or unconfirmed_backup:
             return self._set_hold(view, Hold(waits.for_connection("a control-plane host to confirm the records")))
-        if running_spec.must_return(view) and not self._store.read_only:
-            return await self._update(running_spec.in_force)
-        return self._set_hold(view, running_spec.wrong_version(view))
+        if running_spec.needs_running_spec(view) and not self._store.read_only:
+            return await self._update(running_spec.with_running_spec_in_force)
+        return self._set_hold(view, running_spec.hold_for_wrong_version(view))
 
     async def record(self, view: ClusterView, work: Sequence[Action]) -> bool:
         """Begin a generation if the records have changed, and announce it to the control-plane hosts.
@@ -153,7 +153,7 @@ class RecordsGuard:
 
         if state.ran.in_force:
             only_housekeeping = all(action.housekeeping for action in work)
-            if only_housekeeping and running_spec.may_go_on(view):
+            if only_housekeeping and running_spec.can_leave_running_spec(view):
                 return await self._update(not_in_force)
         elif state.ran.spec and running_spec.caught_up(view):
             return await self._update(forgotten)
@@ -188,7 +188,7 @@ class RecordsGuard:
         """Make these records the newest ones: begin a generation after the hosts', under a new manager."""
         parts = self._parts(view)
         manager = new_manager(view.state.holder, view.state.fence, int(view.now))
-        return await self._update(lambda state: generations.continued(state, newer, manager, parts))
+        return await self._update(lambda state: generations.with_superseding_generation(state, newer, manager, parts))
 
     async def _take_over(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
         """Import the hosts' keys, and make these records the newest ones.
@@ -199,7 +199,7 @@ class RecordsGuard:
         ours = view.pki
         theirs = self._keys.imported(view)
         log.warning("taking the cluster over, as requested", extra={"cluster": f"{view.namespace}/{view.name}"})
-        await self._store.update(lambda state: before_import(state, view, theirs))
+        await self._store.update(lambda state: without_superseded_work(state, view, theirs))
         if ours is not None and theirs is not None and theirs != ours:
             await self._store.outdate_backups()
             signing_keys_differ = replace(theirs, encryption=ours.encryption) != ours

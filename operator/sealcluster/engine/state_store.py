@@ -15,7 +15,7 @@ from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientE
 from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
 from sealcluster.rules.application_configs import with_changed_configs
-from sealcluster.rules.running_spec import before_change
+from sealcluster.rules.running_spec import with_running_spec_saved
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -218,7 +218,7 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
         return record
     dumped = spec.dump()
     record = with_changed_configs(record, dumped.get("configs", ()))
-    return replace(before_change(record, dumped), accepted=dumped)
+    return replace(with_running_spec_saved(record, dumped), accepted=dumped)
 
 
 def accepted_spec(record: StateRecord | None) -> SealClusterSpec | None:

@@ -1,4 +1,8 @@
-"""Computes what a take-over changes in the state record before it imports the hosts' keys."""
+"""Computes what a take-over changes in the state record before it imports the hosts' keys.
+
+In a take-over, outdated records, such as those of a backup, become the ones that manage the cluster. "Newer records"
+are the other copy, which has managed it meanwhile. Only the generations on the hosts tell what that copy has done.
+"""
 
 from __future__ import annotations
 
@@ -10,21 +14,21 @@ from sealcluster.core.authorities import rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import with_digests, with_served
+from sealcluster.core.requests import with_served, with_served_digests
 from sealcluster.core.state import EncryptionRecord, Pending, RestoreRecord, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd.restore import restore_digest, snapshot_of, source_of
-from sealcluster.rules.generations import RestoreStage, released, restored_since, witnesses
+from sealcluster.rules.generations import RestoreStage, no_longer_claimed_hosts, unrecorded_restore, witnesses
 
 
-def before_import(state: StateRecord, view: ClusterView, imported: PKI | None) -> StateRecord:
+def without_superseded_work(state: StateRecord, view: ClusterView, imported: PKI | None) -> StateRecord:
     """Return the state record without the work that newer records have done since.
 
     That work must neither be continued nor be requested again. `imported` is the PKI with the hosts' keys.
     """
-    for host in released(view):  # those in the spec are new hosts from now on, and pass preflight first
+    for host in no_longer_claimed_hosts(view):  # those in the spec are new hosts from now on, and pass preflight first
         state = state.without_host(host.name).with_released(host.name)
-    if newer := restored_since(view):
+    if newer := unrecorded_restore(view):
         state = _after_restore(state, view, *newer)
     ours = view.pki
     if ours is None or imported is None:
@@ -44,10 +48,11 @@ def before_import(state: StateRecord, view: ClusterView, imported: PKI | None) -
 def _after_restore(state: StateRecord, view: ClusterView, request_digest: str, stage: str) -> StateRecord:
     """Return the state record after a restore of etcd that newer records have begun or finished.
 
-    Its request stays served even if Git brings it only later: a backup has no such annotations.
+    Its request is marked as served, so that it is never carried out again, even if Git brings it only later: a backup
+    has no such annotations.
     """
     state = with_served(state, RESTORE_ANNOTATION, view.annotations.get(RESTORE_ANNOTATION, ""))
-    state = with_digests(state, RESTORE_ANNOTATION, request_digest)
+    state = with_served_digests(state, RESTORE_ANNOTATION, request_digest)
     state = replace(state, restore=_restore_record(view, request_digest, stage))
     observed = [host.facts for host in witnesses(view) if host.facts is not None]
     cluster_ids = Counter(facts.etcd.cluster_id for facts in observed if facts.etcd)
@@ -62,7 +67,7 @@ def _restore_record(view: ClusterView, request_digest: str, stage: str) -> Resto
     """Return a record of what is left to do of the newer records' restore.
 
     One that has stopped the control plane must go on. It cannot be aborted: it may have taken the place of one that had
-    replaced data. Without its request, a person has to ask again (`etcd_restore.left_stopped`).
+    replaced data. Without its request, a person has to ask again (`rules.etcd.restore.left_stopped`).
     """
     request = view.annotations.get(RESTORE_ANNOTATION, "")
     if stage == RestoreStage.ENDED:
@@ -74,8 +79,8 @@ def _restore_record(view: ClusterView, request_digest: str, stage: str) -> Resto
     snapshot = snapshot_of(view, request)
     if source is None or source.facts is None or snapshot is None:
         return RestoreRecord(request, running=True, reversible=False)
-    entries = (host.facts.journal.get(RETURN_JOB) for host in witnesses(view) if host.facts is not None)
-    rolls_back_version = any(entry is not None and entry.digest == restore_digest(view, request) for entry in entries)
+    rollbacks = (host.facts.journal.get(RETURN_JOB) for host in witnesses(view) if host.facts is not None)
+    rolls_back_version = any(entry is not None and entry.digest == restore_digest(view, request) for entry in rollbacks)
     version = snapshot.version if rolls_back_version else ""
-    taken_at = snapshot.time - source.facts.skew
+    taken_at = snapshot.time - source.facts.skew  # by the operator's clock
     return RestoreRecord(request, running=True, version=version, snapshot_time=taken_at, reversible=False)

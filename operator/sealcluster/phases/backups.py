@@ -16,7 +16,7 @@ from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.etcd.backups import NextBackup, next_backup, outdated_backups
-from sealcluster.rules.etcd.snapshots import has_failed_snapshot, keys_awaiting_snapshot, unsaved_keys
+from sealcluster.rules.etcd.snapshots import has_failed_snapshot, keys_awaiting_backup, keys_awaiting_snapshot
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.running_spec import spec_of_snapshot
 
@@ -48,7 +48,7 @@ class StoreBackups(Phase):
             return PhasePlan()
         if view.backups.problem is not None:
             return PhasePlan(problems=(replace(view.backups.problem, phase=self.name),))
-        if view.hold is not None:  # old records must not become the newest backup
+        if view.hold is not None:  # the records may be outdated, and must not become the newest backup
             text = f"storing a backup: waiting for {view.hold.waiting_for}"
             problem = Problem(Reason.BACKUP_FAILED, text, phase=self.name, terminal=False, housekeeping=True)
             return PhasePlan(problems=(problem,))
@@ -61,7 +61,7 @@ class StoreBackups(Phase):
 
     def _may_save_now(self, view: ClusterView) -> bool:
         """Return whether the delay after the engine's start is over. Changed keys do not wait for it."""
-        return view.observed_for >= self._delay or unsaved_keys(view) is not None
+        return view.observed_for >= self._delay or keys_awaiting_backup(view) is not None
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Delete the outdated backups, or store the next one and record which keys it holds."""
@@ -86,11 +86,11 @@ def backups_finished(view: ClusterView) -> bool:
 
 
 def saving_keys(view: ClusterView) -> bool:
-    """Return whether a backup of changed keys is under way and has not failed.
+    """Return whether changed keys still wait for their snapshot or its backup, and neither has failed.
 
     A command waits for it, because nothing runs after the command.
     """
-    if not unsaved_keys(view):
+    if not keys_awaiting_backup(view):
         return False
     if view.spec.paused or view.problems or view.state.restore.running:
         return False

@@ -13,7 +13,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
-from sealcluster.rules.encryption import missing_keys, restore_keys
+from sealcluster.rules.encryption import lost_keys_message, lost_keys_remedy
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.preflight.checks import blockers, preflight
 
@@ -50,7 +50,7 @@ class CertificateAuthorities(Phase):
 
     def _missing_encryption_keys(self, view: ClusterView) -> Problem:
         """Return the problem of a hardened cluster that has lost the keys which encrypt its Secrets."""
-        return Problem(Reason.PKI_MISSING, missing_keys(view), phase=self.name, remedy=restore_keys(view), cluster=True)
+        return Problem(Reason.PKI_MISSING, lost_keys_message(view), phase=self.name, remedy=lost_keys_remedy(view), cluster=True)
 
     def _missing_authorities(self, view: ClusterView) -> Problem:
         """Return the problem of a cluster that has lost its CAs."""
@@ -69,5 +69,5 @@ class CertificateAuthorities(Phase):
         await context.executor.create_pki(pki)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Return all control-plane hosts, because it takes the CAs to tell which certificates they lack."""
+        """Return the hosts to observe again: the control plane, whose certificates can be checked only with the CAs."""
         return [h.name for h in view().control_plane]

@@ -37,7 +37,7 @@ from sealcluster.rules.distribute_rootfs import (
     rootfs_ready,
 )
 from sealcluster.rules.environment import host_env, registry_user
-from sealcluster.rules.host_removal import PATIENCE
+from sealcluster.rules.host_removal import LOST_AFTER_FAILURES
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled
 
@@ -110,7 +110,7 @@ class DistributeRegistry(Phase):
         if not hosts:
             return ()
         for host in hosts:
-            is_lost_registry_host = "registry" in host.roles and host.failures >= PATIENCE and view.down(host)
+            is_lost_registry_host = "registry" in host.roles and host.failures >= LOST_AFTER_FAILURES and view.down(host)
             if not is_lost_registry_host:
                 return ()
         if all(view.joined(host) for host in view.desired):

@@ -23,7 +23,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import (
-    CONTROL_PLANE,
+    CONTROL_PLANE_MANIFESTS,
     COPIES,
     GRACE_SECONDS,
     PORTS,
@@ -102,6 +102,7 @@ class DriftRepair(Phase):
             if left_stopped(host):  # its data may be older than those of other hosts
                 remedy = "a restore of etcd that these records do not know has stopped it; ask for one again: sealcluster restore"
             else:
+                # Both are digests of copies: the manifest as it last ran well, and as kubeadm wrote it.
                 copy = f"{COPIES}/{name}" if pod.healthy == pod.written else f"{COPIES}/healthy/{name}"
                 remedy = f"once no restore of etcd is in progress, run on {host.name}: cp -p {copy} {MANIFESTS}/"
             text = f"{missing}, and SealCluster never starts etcd unasked"
@@ -143,7 +144,7 @@ def working_edits(view: ClusterView, host: HostView) -> tuple[tuple[str, str], .
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
     found = []
-    for name in CONTROL_PLANE:
+    for name in CONTROL_PLANE_MANIFESTS:
         pod = host.facts.static_pods.get(name)
         if pod is None or pod.actual in (None, pod.healthy):
             continue

@@ -75,13 +75,13 @@ from sealcluster.rules.etcd.restore import (
 )
 from sealcluster.rules.etcd.restore_checks import (
     earlier_version,
-    lost_in_restore,
-    lost_quorum,
+    leaving_source_problems,
+    lost_host_problems,
+    lost_quorum_problems,
     obstacle,
     reason_to_await_kubelets,
-    restore_from_outside,
-    second_cluster,
-    source_given_up,
+    restore_command_line_remedy,
+    second_cluster_problems,
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
 from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
@@ -208,7 +208,7 @@ def _final_refusal(view: ClusterView) -> tuple[Problem, ...]:
     if not why:
         return ()
     if view.inside:
-        from_outside = restore_from_outside(view.name, view.annotations[RESTORE_ANNOTATION])
+        from_outside = restore_command_line_remedy(view.name, view.annotations[RESTORE_ANNOTATION])
         remedy = f"remove the annotation {RESTORE_ANNOTATION}, or {from_outside}"
     else:
         remedy = remedy_after_refusal(view, RESTORE_ANNOTATION)
@@ -262,7 +262,7 @@ def _plan_idle(view: ClusterView) -> PhasePlan:
     actions = tuple(_follow_up_actions(view))
     if any(action.type is RESUME for action in actions):
         return PhasePlan(actions, total=len(actions))
-    problems = (*lost_quorum(view), *second_cluster(view))
+    problems = (*lost_quorum_problems(view), *second_cluster_problems(view))
     return PhasePlan(actions, problems, total=len(actions))
 
 
@@ -311,9 +311,9 @@ def _plan_running(view: ClusterView) -> PhasePlan:
     source = source_of(view, view.state.restore.request)
     if source is None or not has_done(view, source, RESTORE_JOB):
         plan = _plan_data_replacement(view, source)
-        return replace(plan, problems=lost_in_restore(view))
+        return replace(plan, problems=lost_host_problems(view))
     plan = _plan_joins(view, source)
-    return replace(plan, problems=(*lost_in_restore(view), *source_given_up(view, source)))
+    return replace(plan, problems=(*lost_host_problems(view), *leaving_source_problems(view, source)))
 
 
 def _reason_to_abort(view: ClusterView) -> str | None:

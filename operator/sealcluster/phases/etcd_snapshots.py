@@ -16,7 +16,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, TakeSnapshot
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.requests import with_digests, with_served
+from sealcluster.core.requests import with_served, with_served_digests
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -38,7 +38,6 @@ from sealcluster.rules.etcd.snapshots import (
     SNAPSHOT_JOBS,
     TAKE,
     TAKE_FIRST,
-    before_update,
     has_failed_snapshot,
     has_healthy_member,
     keys_awaiting_snapshot,
@@ -46,8 +45,9 @@ from sealcluster.rules.etcd.snapshots import (
     open_request,
     ready_waits_for,
     reason_for_snapshot,
-    spared,
+    spared_snapshots,
     timer_failed,
+    update_awaiting_snapshot,
 )
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 from sealcluster.rules.requests import requested
@@ -186,7 +186,7 @@ def _with_request(view: ClusterView, state: StateRecord) -> StateRecord:
     request = view.annotations[SNAPSHOT_ANNOTATION]
     journals = (host.facts.journal for host in view.joined_control_plane if host.facts is not None)
     served = [journal[REQUESTED_JOB].digest for journal in journals if REQUESTED_JOB in journal]
-    state = with_digests(state, SNAPSHOT_ANNOTATION, *served)
+    state = with_served_digests(state, SNAPSHOT_ANNOTATION, *served)
     return replace(with_served(state, SNAPSHOT_ANNOTATION, request), snapshot_request=request)
 
 
@@ -217,13 +217,13 @@ def _job(view: ClusterView, host: HostView) -> Job:
     keep = view.spec.etcd.snapshots.keep
     if view.hold is not None:
         keep = max(keep, len(snapshots))  # newer records may keep more of them
-    protected = (*spared(view, host), *_needed_for_restore(view, host))
+    protected = (*spared_snapshots(view, host), *_needed_for_restore(view, host))
     op = TakeSnapshot(newest_version(view), keep, protected)
     if request := open_request(view, host):
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := keys_awaiting_snapshot(view, host):
         return Job(KEYS_JOB, keys, op, TIMEOUT)
-    if update := before_update(view, host):
+    if update := update_awaiting_snapshot(view, host):
         return Job(BEFORE_UPDATE_JOB, update, op, TIMEOUT)
     newest = snapshots[0].number if snapshots else 0
     return Job(SCHEDULED_JOB, digest("snapshot after", newest), op, TIMEOUT)

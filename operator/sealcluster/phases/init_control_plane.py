@@ -108,7 +108,7 @@ class InitControlPlane(Phase):
             await self._init(context, view, host)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Return the action's host, and all control-plane hosts once the cluster is recorded.
+        """Return the hosts to observe again: the action's, and all control-plane hosts once the cluster is recorded.
 
         The first API server and etcd member serve then, so the other hosts can probe whether they reach them.
         """
@@ -117,7 +117,10 @@ class InitControlPlane(Phase):
         return super().stale_hosts(view, action)
 
     async def _init(self, context: Context, view: ClusterView, host: HostView) -> None:
-        """Run `kubeadm init`, as a new attempt or as the one that is on record."""
+        """Run `kubeadm init`, as a new attempt or as the one that is on record.
+
+        If the control plane is rebuilt from a backup, the host first gets the snapshot of etcd to start from.
+        """
         assert host.facts is not None
         attempt = view.state.init.attempt
         is_running = bool(running_job(host, INIT_JOB))
@@ -127,16 +130,16 @@ class InitControlPlane(Phase):
             view = replace(view, state=await self._record_attempt(context, view, host, attempt))
         elif not is_running:
             await self._record_changed_spec(context, view)
-        snapshot = view.state.rebuild
-        if snapshot and not is_running:
-            await context.executor.send(host.name, [snapshot], context.progress)
+        snapshot_digest = view.state.rebuild  # empty for a new cluster
+        if snapshot_digest and not is_running:
+            await context.executor.send(host.name, [snapshot_digest], context.progress)
         config = render_init(cluster_inputs(view), node_inputs(view, host)).encode()
         op = KubeadmInit(
             config,
             (*static_files(view, host), *api_server_files(view)),
             paths.cluster_dir(view.name),
             hardened=view.state.hardened,
-            snapshot=snapshot,
+            snapshot=snapshot_digest,
             member=(host.name, f"https://{host.node_ip}:2380"),
             version=view.version,
         )
@@ -145,7 +148,10 @@ class InitControlPlane(Phase):
 
     @staticmethod
     async def _record_attempt(context: Context, view: ClusterView, host: HostView, attempt: int) -> StateRecord:
-        """Record a new attempt and what the cluster is made from, and return the new state record."""
+        """Record a new attempt and what the cluster is made from, and return the new state record.
+
+        The flags from `hardened` on turn on defaults that clusters of earlier releases lack. See `StateRecord`.
+        """
         made = made_from(view.spec)
         accepted = view.spec.dump()
 
@@ -191,12 +197,12 @@ class InitControlPlane(Phase):
                 reason=Reason.ETCD_UNHEALTHY,
             )
 
-        def initialized(state: StateRecord) -> StateRecord:
+        def with_success(state: StateRecord) -> StateRecord:
             made = state.made_from or made_from(view.spec)  # a release that did not record it began the attempt
             init = replace(state.init, etcd_cluster_id=etcd_cluster_id, ca_hash=view.ca_hash)
             return replace(state, init=init, made_from=made, rebuild="")
 
-        await context.executor.update_state(initialized)
+        await context.executor.update_state(with_success)
 
 
 def _attempt_digest(view: ClusterView) -> str:
@@ -219,12 +225,12 @@ def _existing_cluster(view: ClusterView) -> Problem | None:
     """Return a problem if a host shows that the cluster exists, although the state record says that it does not."""
     for host in view.hosts.values():
         if view.belongs_to_lost_control_plane(host):
-            return _not_lost(host)
+            return _not_lost_problem(host)
     if view.state.rebuild:  # workers outlive a control plane
         return None
     for host in view.hosts.values():
         if ours(view, host) and _has_unrecorded_cluster(view, host):
-            return _record_too_old(view, host)
+            return _old_record_problem(view, host)
     return None
 
 
@@ -239,7 +245,7 @@ def _has_unrecorded_cluster(view: ClusterView, host: HostView) -> bool:
     return entry.digest not in recorded
 
 
-def _not_lost(host: HostView) -> Problem:
+def _not_lost_problem(host: HostView) -> Problem:
     """Return the problem of a host that was declared lost for a rebuild, but still belongs to the old control plane."""
     return Problem(
         Reason.RESTORE_FAILED,
@@ -251,7 +257,7 @@ def _not_lost(host: HostView) -> Problem:
     )
 
 
-def _record_too_old(view: ClusterView, host: HostView) -> Problem:
+def _old_record_problem(view: ClusterView, host: HostView) -> Problem:
     """Return the problem of a state record that is older than the cluster on this host."""
     return Problem(
         Reason.STATE_UNREADABLE,

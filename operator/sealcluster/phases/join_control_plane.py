@@ -19,9 +19,16 @@ from sealcluster.phases.steps.join import RESET, join, reset
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
-from sealcluster.rules.encryption import lacks_foreign_keys
+from sealcluster.rules.encryption import key_file_to_copy
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
-from sealcluster.rules.host_removal import ETCD_JOB, PATIENCE, REMOVE_MEMBER, dead_members, give_up, member_of
+from sealcluster.rules.host_removal import (
+    ETCD_JOB,
+    LOST_AFTER_FAILURES,
+    REMOVE_MEMBER,
+    down_host_remedy,
+    hosts_with_dead_members,
+    member_of,
+)
 from sealcluster.rules.join import must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight.checks import closed_ports
@@ -91,7 +98,7 @@ class JoinControlPlane(Phase):
 
         It may lack the encryption keys of an adopted cluster, or another host may be down so that etcd cannot grow.
         """
-        if path := lacks_foreign_keys(view, host):
+        if path := key_file_to_copy(view, host):
             text = f"{host.name} cannot join the control plane: it lacks the keys that encrypt the cluster's Secrets"
             remedy = f"copy {path} from a control-plane host"
             return Problem(Reason.PREFLIGHT_FAILED, text, host.name, self.name, remedy)
@@ -100,14 +107,14 @@ class JoinControlPlane(Phase):
         if not refusal:
             return None
         for other in view.control_plane:
-            stays_down = other.failures >= PATIENCE and view.down(other)
+            stays_down = other.failures >= LOST_AFTER_FAILURES and view.down(other)
             if not stays_down:
                 continue
             member = member_of(view, other)
             no_other_learner = etcd.learners in ((), (member,))
             if member is not None and no_other_learner:
                 text = f"{host.name} cannot join the control plane while {other.name} is down: waiting for {refusal}"
-                return Problem(Reason.QUORUM_AT_RISK, text, host.name, self.name, give_up(view, other))
+                return Problem(Reason.QUORUM_AT_RISK, text, host.name, self.name, down_host_remedy(view, other))
         return None
 
     def _action(
@@ -145,7 +152,7 @@ class JoinControlPlane(Phase):
             return self._clean_up_step(view, host)
         if running_job(host, JOIN_JOB):
             return JOIN, None
-        if dead := dead_members(view):
+        if dead := hosts_with_dead_members(view):
             name = dead[0].name
             return JOIN, waits.for_step(f"the removal of the etcd member of {name}", "remove-hosts", name)
         if member_of(view, host) is not None:
@@ -167,7 +174,7 @@ class JoinControlPlane(Phase):
             return waits.ITS_CONTAINER_IMAGES
         if view.leader is None:
             return REACHABLE_API_SERVER
-        if lacks_foreign_keys(view, host):
+        if key_file_to_copy(view, host):
             return waits.for_person("the keys that encrypt Secrets", host.name)
         if closed_ports(view, host):
             return CLOSED_PORTS
@@ -202,7 +209,7 @@ class JoinControlPlane(Phase):
                 await join(context, view, host)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Return the action's hosts and all members of etcd, because each of them sees the change."""
+        """Return the hosts to observe again: the action's, and all members of etcd, which all see the change."""
         members = (host.name for host in view().joined_control_plane)
         return {action.host, action.subject or action.host, *members}
 

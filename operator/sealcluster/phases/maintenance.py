@@ -16,7 +16,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
-from sealcluster.rules.disruption import reason_not_to_disrupt, reason_not_to_drain, set_aside, unavailable_hosts
+from sealcluster.rules.disruption import names_in_maintenance, reason_not_to_disrupt, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.names import REACHABLE_API_SERVER
 
 DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
@@ -37,7 +37,7 @@ class Maintenance(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a drain for each host in maintenance that is not drained yet."""
-        hosts = [view.hosts[name] for name in set_aside(view)]
+        hosts = [view.hosts[name] for name in names_in_maintenance(view)]
         undrained = [host for host in hosts if view.node(host) is not None and not _is_drained(view, host)]
         unavailable = unavailable_hosts(view)
         why = "it is set aside for maintenance"

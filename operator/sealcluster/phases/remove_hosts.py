@@ -31,12 +31,12 @@ from sealcluster.phases.steps.clean import clean
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
 from sealcluster.phases.steps.lost_host import await_freed
 from sealcluster.rules import waits
-from sealcluster.rules.disruption import cordoned, max_unavailable, reason_not_to_drain, set_aside, unavailable_hosts
+from sealcluster.rules.disruption import cordoned, max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
     CLEAN_JOB,
     ETCD_JOBS,
-    PATIENCE,
+    LOST_AFTER_FAILURES,
     REMOVE_MEMBER,
     acknowledged_lost,
     leftovers_problem,
@@ -117,7 +117,7 @@ class RemoveHosts(Phase):
         """
         actions: list[Action] = []
         problems: list[Problem] = []
-        unavailable = unavailable_hosts(view, *set_aside(view))
+        unavailable = unavailable_hosts(view, *names_in_maintenance(view))
         for host in view.leaving:
             is_lost = acknowledged_lost(view, host)
             if out_of_reach(host) and not is_lost:
@@ -365,7 +365,7 @@ class RemoveHosts(Phase):
         """
         etcd = etcd_state(view)
         unhealthy = [view.hosts.get(member.name) for member in etcd.voters if member.name not in etcd.healthy]
-        rebooting = bool(unhealthy) and all(other is not None and other.failures < PATIENCE for other in unhealthy)
+        rebooting = bool(unhealthy) and all(other is not None and other.failures < LOST_AFTER_FAILURES for other in unhealthy)
         remedy = "add or repair a control-plane host first"
         return Problem(Reason.QUORUM_AT_RISK, refusal, host.name, self.name, remedy, terminal=not rebooting)
 

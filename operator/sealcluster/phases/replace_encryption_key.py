@@ -24,7 +24,7 @@ from sealcluster.pki.encryption import key_names, with_first_key, with_key
 from sealcluster.render.kubeadm.hardening import RELOAD_SINCE
 from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import REWRITE_JOB
-from sealcluster.rules.encryption import outdated_encryption
+from sealcluster.rules.encryption import encryption_files_to_rewrite
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
 
@@ -143,7 +143,7 @@ def _reason_to_await_join(view: ClusterView) -> Wait | None:
 
 def _has_loaded_keys(view: ClusterView, host: HostView) -> bool:
     """Return whether the host has the cluster's keys, and its API server has had the time to load them."""
-    if host.facts is None or outdated_encryption(view, host):
+    if host.facts is None or encryption_files_to_rewrite(view, host):
         return False
     written = host.facts.journal.get(REWRITE_JOB)
     return written is None or view.clock_of(host) - written.time >= RELOAD

@@ -50,7 +50,7 @@ from sealcluster.rules.kubernetes_versions import (
     describe_versions_ahead,
     needs_kubeadm,
     next_intermediate,
-    reason_not_to_return,
+    reason_not_to_roll_back,
     stages,
     upgrade_interrupted,
 )
@@ -73,7 +73,7 @@ from sealcluster.rules.rollout.progress import (
 )
 from sealcluster.rules.rollout.record import with_updates_recorded
 from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, UpdateQueue, reason_not_to_update, reason_to_await_registry, update_order
-from sealcluster.rules.running_spec import must_return
+from sealcluster.rules.running_spec import needs_running_spec
 
 CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
@@ -262,7 +262,7 @@ class Rollout(Phase):
         """Yield a problem for each control plane that is newer than the spec's images and cannot be rolled back."""
         if not view.updates.ahead:
             return
-        why_not = reason_not_to_return(view, view.version)
+        why_not = reason_not_to_roll_back(view, view.version)
         if why_not is None:
             return
         for name in sorted(view.updates.ahead):
@@ -287,7 +287,7 @@ class Rollout(Phase):
         stored_version = view.cluster.kubeadm_version
         if stored_version in ("", view.version):
             return
-        if must_return(view):  # it joins with the running spec
+        if needs_running_spec(view):  # it joins with the running spec
             return
         text = (
             "etcd has two members and stops with either of them, "

@@ -11,7 +11,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import waits
-from sealcluster.rules.adoption.conversion import reset_refused, undo_refused
+from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, leftovers_problem, lost_host_problem, ours, out_of_reach
 from sealcluster.rules.local_volumes import data_in_the_way
 from sealcluster.rules.names import running_job
@@ -49,9 +49,9 @@ class Teardown(Phase):
     def _refusals(self, view: ClusterView) -> tuple[Problem, ...]:
         """Return the problems that hold up the deletion on all hosts."""
         if view.spec.adopt and not view.adopted:
-            return (reset_refused(self.name),)
+            return (reset_refused_problem(self.name),)
         if view.adopted:
-            return (undo_refused(self.name),) if view.state.restore.running else ()
+            return (undo_refused_problem(self.name),) if view.state.restore.running else ()
         # Volumes that cleaning would delete hold up all hosts, because people need the cluster to get at them.
         problems = (data_in_the_way(view, host, self.name) for host in view.hosts.values() if ours(view, host))
         return tuple(problem for problem in problems if problem is not None)

@@ -371,7 +371,7 @@ def max_unavailable(view: ClusterView) -> int:
     return max(1, len(view.workers) * percent // 100)
 
 
-def set_aside(view: ClusterView) -> tuple[str, ...]:
+def names_in_maintenance(view: ClusterView) -> tuple[str, ...]:
     """Return the names of the joined hosts in maintenance. They count as drained, also while their drain waits."""
     return tuple(h.name for h in view.desired if h.maintenance and view.joined(h))
 

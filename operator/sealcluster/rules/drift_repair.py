@@ -13,7 +13,7 @@ from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_rootfs import rootfs_ready
-from sealcluster.rules.encryption import outdated_encryption
+from sealcluster.rules.encryption import encryption_files_to_rewrite
 from sealcluster.rules.etcd.restore import must_resume
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 from sealcluster.rules.names import digest_of
@@ -28,7 +28,8 @@ COPIES = "/var/lib/sealcluster/manifests"
 """The directory on a host with the copies of its static pods."""
 PORTS = {"kube-controller-manager.yaml": 10257, "kube-scheduler.yaml": 10259}
 """Ports at which these static pods listen while they run."""
-CONTROL_PLANE = (ETCD_MANIFEST, API_SERVER_MANIFEST, *PORTS)
+CONTROL_PLANE_MANIFESTS = (ETCD_MANIFEST, API_SERVER_MANIFEST, *PORTS)
+"""File names of the manifests of the control plane's static pods."""
 GRACE_SECONDS = 300.0
 """How long a manifest must be seen missing before it is restored, or unchanged before it counts as one that works."""
 
@@ -123,7 +124,7 @@ def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
         return ()
     if view.state.restore.running or must_resume(view, host):
         return ()
-    return tuple(name for name in CONTROL_PLANE if name not in host.facts.manifests)
+    return tuple(name for name in CONTROL_PLANE_MANIFESTS if name not in host.facts.manifests)
 
 
 def restorable_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -137,7 +138,7 @@ def edited_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
     edited = {name for name, pod in host.facts.static_pods.items() if pod.actual not in (None, pod.written)}
-    return tuple(name for name in CONTROL_PLANE if name in edited)
+    return tuple(name for name in CONTROL_PLANE_MANIFESTS if name in edited)
 
 
 def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
@@ -147,7 +148,7 @@ def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """
     on_host = host.facts.files if host.facts is not None else {}
     rendered = [file for file in _differing_files(view, host) if on_host[file.path].recorded == digest_of(file)]
-    return (*outdated_encryption(view, host), *rendered)
+    return (*encryption_files_to_rewrite(view, host), *rendered)
 
 
 def _differing_files(view: ClusterView, host: HostView) -> tuple[File, ...]:

@@ -22,11 +22,11 @@ def encryption_files(view: ClusterView) -> tuple[File, ...]:
     if not view.state.hardened:
         return ()
     if view.pki is None or not view.pki.encryption:
-        raise TerminalError(missing_keys(view), reason=Reason.PKI_MISSING, remedy=restore_keys(view))
+        raise TerminalError(lost_keys_message(view), reason=Reason.PKI_MISSING, remedy=lost_keys_remedy(view))
     return (File(ENCRYPTION_PATH, view.pki.encryption.encode(), 0o600),)
 
 
-def outdated_encryption(view: ClusterView, host: HostView) -> tuple[File, ...]:
+def encryption_files_to_rewrite(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """Return the file with the keys if a control-plane host has other keys than the cluster's.
 
     The API server loads a changed file within a minute.
@@ -53,7 +53,7 @@ def foreign_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
     return StaticPod({}, volumes, {}).on_host(path_in_pod)
 
 
-def lacks_foreign_keys(view: ClusterView, host: HostView) -> str | None:
+def key_file_to_copy(view: ClusterView, host: HostView) -> str | None:
     """Return the path of an adopted cluster's key file if a new control-plane host lacks the leader's keys.
 
     A person must copy the file, because SealCluster does not store these keys.
@@ -70,11 +70,11 @@ def lacks_foreign_keys(view: ClusterView, host: HostView) -> str | None:
     return None
 
 
-def missing_keys(view: ClusterView) -> str:
+def lost_keys_message(view: ClusterView) -> str:
     """Return the message for a hardened cluster whose encryption keys are lost."""
     return f"the Secret {view.name}-encryption with the keys that encrypt the cluster's Secrets is missing"
 
 
-def restore_keys(view: ClusterView) -> str:
+def lost_keys_remedy(view: ClusterView) -> str:
     """Return the remedy for a hardened cluster whose encryption keys are lost."""
     return f"restore it from a backup, or from {ENCRYPTION_PATH} of a control-plane host (key encryption.yaml)"

@@ -1,4 +1,8 @@
-"""Compare the records with the generations that hosts have seen, and begin new generations."""
+"""Compare the records with the generations that hosts have seen, and begin new generations.
+
+A generation (`core.generation`) is a numbered set of digests of the records. Hosts keep the newest one, so a
+generation that the records never had shows that another copy of them has managed the cluster.
+"""
 
 from __future__ import annotations
 
@@ -125,7 +129,7 @@ def witnesses(view: ClusterView) -> tuple[HostView, ...]:
     return tuple(host for host in reachable if not view.belongs_to_lost_control_plane(host))
 
 
-def shown(view: ClusterView) -> list[Generation]:
+def seen_by_hosts(view: ClusterView) -> list[Generation]:
     """Return the generations that hosts of this cluster have seen, the newest first.
 
     The generation of a worker counts only with a valid proof. Otherwise root on one worker could stop all work.
@@ -166,7 +170,7 @@ def differences(view: ClusterView, unknown: Sequence[Generation], parts: Mapping
     is_confirmed = not unknown and any(_has_generation(host) for host in witnesses(view))
     may_be_stale = view.state.from_backup or _was_deleted_since(view)
     if may_be_stale and not is_confirmed:
-        rejoining = [host.name for host in released(view) if host.spec]
+        rejoining = [host.name for host in no_longer_claimed_hosts(view) if host.spec]
         if rejoining:
             found.append(f"released machines that would join again ({_first_names(rejoining)})")
     return found
@@ -194,9 +198,9 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
     return found
 
 
-def restored_since(view: ClusterView) -> tuple[str, str] | None:
+def unrecorded_restore(view: ClusterView) -> tuple[str, str] | None:
     """Return the request's digest and the stage of a restore that only newer records know, or None if there is none."""
-    unknown = (generation for generation in shown(view) if not view.state.knows(generation))
+    unknown = (generation for generation in seen_by_hosts(view) if not view.state.knows(generation))
     newest = next(unknown, None)
     ours = other_parts(view)[_RESTORE]
     if newest is None:
@@ -207,7 +211,7 @@ def restored_since(view: ClusterView) -> tuple[str, str] | None:
     return theirs[:-1], theirs[-1]
 
 
-def released(view: ClusterView) -> list[HostView]:
+def no_longer_claimed_hosts(view: ClusterView) -> list[HostView]:
     """Return the hosts in the inventory whose machines answer and are no longer claimed by this cluster."""
     busy = {action.host for action in view.running.values()}  # a claim writes the inventory before it marks the machine
     unclaimed = []
@@ -226,7 +230,7 @@ def _was_deleted_since(view: ClusterView) -> bool:
     recorded = {host.name for host in view.hosts.values() if host.entry is not None and host.was_control_plane}
     if not recorded or witnesses(view):
         return False
-    return recorded <= {host.name for host in released(view)}
+    return recorded <= {host.name for host in no_longer_claimed_hosts(view)}
 
 
 def _first_names(names: Iterable[str]) -> str:
@@ -238,7 +242,7 @@ def _first_names(names: Iterable[str]) -> str:
     return text
 
 
-def outdated(view: ClusterView, found: Sequence[str], unknown_keys: Mapping[str, Sequence[str]]) -> Hold:
+def hold_for_outdated_records(view: ClusterView, found: Sequence[str], unknown_keys: Mapping[str, Sequence[str]]) -> Hold:
     """Return the hold that keeps outdated records from being applied until a person takes the cluster over.
 
     `found` is the result of `differences`. `unknown_keys` names, by host, the keys that the records lack.
@@ -269,7 +273,7 @@ def _take_over_id(view: ClusterView) -> str:
             file = host.facts.files.get(path)
             if file is not None and file.actual:
                 key_digests.add(str(file.actual))
-    newest = [str(generation) for generation in shown(view)[:1]]
+    newest = [str(generation) for generation in seen_by_hosts(view)[:1]]
     return digest(*newest, *sorted(key_digests))[:12]
 
 
@@ -289,7 +293,7 @@ def _take_over_remedy(view: ClusterView, take_over_id: str) -> str:
 
 
 # --- new generations -------------------------------------------------------------------------------------------------
-def continued(state: StateRecord, newer: Sequence[Generation], manager: str, parts: Mapping[str, str]) -> StateRecord:
+def with_superseding_generation(state: StateRecord, newer: Sequence[Generation], manager: str, parts: Mapping[str, str]) -> StateRecord:
     """Return the record with a new generation under `manager`, so that every other copy of it finds a difference.
 
     `newer` holds the generations of hosts that the record never had. All before them count as those of lagging hosts.

@@ -21,7 +21,7 @@ CLEAN_JOB = "clean"
 ETCD_JOB = "etcd-member"
 ETCD_JOBS = (INIT_JOB, JOIN_JOB, ETCD_JOB)
 """The jobs that change the members of etcd. They must not be interrupted on a control-plane host."""
-PATIENCE = 3
+LOST_AFTER_FAILURES = 3
 """The number of failed observations in a row after which a leaving host counts as lost, not as rebooting."""
 
 NOT_CLEANED = "network interfaces and rules"
@@ -50,7 +50,10 @@ def _open_acknowledgements(view: ClusterView) -> list[str]:
 
 
 def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
-    """Return the state record without this host, and with the acknowledgements of its loss marked as served."""
+    """Return the state record without this host, and with the acknowledgements of its loss marked as served.
+
+    The record keeps the host's name, because a restore of etcd may bring its Node back.
+    """
     for text in _open_acknowledgements(view):
         if text.partition("=")[0] == name:
             state = with_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)
@@ -123,7 +126,7 @@ def member_of(view: ClusterView, host: HostView) -> ObservedMember | None:
     return etcd_state(view).member(host.name, host.node_ip) if host.was_control_plane else None
 
 
-def dead_members(view: ClusterView) -> tuple[HostView, ...]:
+def hosts_with_dead_members(view: ClusterView) -> tuple[HostView, ...]:
     """Return the leaving control-plane hosts that are lost or cleaned, and still have an etcd member.
 
     Such a member is removed before any host joins.
@@ -182,7 +185,7 @@ def _template_for_remains(host: HostView, entry: InventoryEntry | None, *, given
     is_other_machine = host.facts is not None and entry is not None and host.facts.machine_id != entry.machine_id
     if did_not_answer or is_other_machine:
         return "{} could not be reached for cleaning"
-    if host.claimed:
+    if host.claimed:  # our owner file is gone after the deletion, so this one names another cluster
         return "nothing was changed on {}, where another SealCluster runs"
     if entry is not None and entry.foreign:
         return "the former tool's files stay on {} after the reset"
@@ -195,12 +198,12 @@ def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
     """Return the problem of a host that must be removed and is out of reach."""
     if host.error is not None:
         why = host.error.message
-        needs_person = host.error.terminal or host.failures >= PATIENCE
+        needs_person = host.error.terminal or host.failures >= LOST_AFTER_FAILURES
     else:
         machine_id = host.facts.machine_id if host.facts is not None else "?"
         why = f"another machine (machine-id {machine_id}) answers there"
         needs_person = True
-    remedy = f"bring it back to have it cleaned or, if it is lost for good: {acknowledge(view, host)}"
+    remedy = f"bring it back to have it cleaned or, if it is lost for good: {acknowledge_command(view, host)}"
     if host.spec is None:
         if_moved = "if it has another address now, put it into spec.hosts with that address until it answers"
         remedy = f"{if_moved}; else {remedy}"
@@ -214,7 +217,7 @@ def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
     )
 
 
-def acknowledge(view: ClusterView, *hosts: HostView) -> str:
+def acknowledge_command(view: ClusterView, *hosts: HostView) -> str:
     """Return the kubectl command that acknowledges the loss of these hosts.
 
     It keeps the earlier acknowledgements of hosts that are not removed yet.
@@ -228,13 +231,13 @@ def acknowledge(view: ClusterView, *hosts: HostView) -> str:
     return f"kubectl annotate sealcluster {view.name} {annotation} -n {view.namespace} --overwrite"
 
 
-def give_up(view: ClusterView, host: HostView) -> str:
+def down_host_remedy(view: ClusterView, host: HostView) -> str:
     """Return the remedy for a host of the spec that is down: bring it back, or remove it with the given commands."""
     index = next(index for index, listed in enumerate(view.spec.hosts) if listed.name == host.name)
     path = f"/spec/hosts/{index}"
     patch = f'[{{"op":"test","path":"{path}/name","value":"{host.name}"}},{{"op":"remove","path":"{path}"}}]'
     remove = f"kubectl patch sealcluster {view.name} -n {view.namespace} --type=json -p '{patch}'"
-    commands = f"{remove} && {acknowledge(view, host)}"
+    commands = f"{remove} && {acknowledge_command(view, host)}"
     return f"bring {host.name} back or, if it is lost for good, remove it from spec.hosts: {commands}"
 
 

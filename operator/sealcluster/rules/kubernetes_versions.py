@@ -64,7 +64,7 @@ def snapshot_from(view: ClusterView, version: str) -> tuple[str, Snapshot] | Non
     return max(found, key=lambda pair: pair[1].revision, default=None)
 
 
-def reason_not_to_return(view: ClusterView, version: str) -> str | None:
+def reason_not_to_roll_back(view: ClusterView, version: str) -> str | None:
     """Return why a restore of etcd cannot roll the control plane back to this version, or None if it can."""
     hosts = [host for host in view.joined_control_plane if host.facts is not None and not host.leaving]
     newest = max((view.version_of(host) for host in hosts), key=version_numbers, default=view.state.version)

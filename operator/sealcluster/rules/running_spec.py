@@ -27,7 +27,7 @@ _ROLLED_OUT = ("adopt", "images", "env", "configs", "network", "kubeadm")
 """Fields of the spec that reach hosts only with an update."""
 
 
-def before_change(state: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
+def with_running_spec_saved(state: StateRecord, spec: Mapping[str, Any]) -> StateRecord:
     """Return the record with the running spec saved in it, before it accepts this new spec.
 
     The record keeps the running spec until the control plane is updated.
@@ -83,11 +83,11 @@ def spec_of_snapshot(view: ClusterView, version: str) -> dict[str, Any]:
 def as_in_snapshot(state: StateRecord, spec: SealClusterSpec, version: str) -> StateRecord:
     """Return the record of a backup for a rebuild, with the spec and the Kubernetes version of its snapshot."""
     if state.ran.spec and state.ran.version == version:
-        state = in_force(state)  # for the digests of the images
+        state = with_running_spec_in_force(state)  # for the digests of the images
     return replace(state, accepted=spec.dump(), version=version, ran=RanRecord())
 
 
-def must_return(view: ClusterView) -> bool:
+def needs_running_spec(view: ClusterView) -> bool:
     """Return True if the running spec has to be put in force, so that a control-plane host can be built with it.
 
     That is so if the spec's images are of another version, and the cluster is rebuilt or etcd needs a third member.
@@ -106,17 +106,17 @@ def must_return(view: ClusterView) -> bool:
     return joining is not None and not view.failing(joining)
 
 
-def may_go_on(view: ClusterView) -> bool:
-    """Return True once the control plane is as complete as it can get with the running spec."""
+def can_leave_running_spec(view: ClusterView) -> bool:
+    """Return True if the spec may be in force again, because each control-plane host has joined or is failing."""
     return all(view.joined(host) or view.failing(host) for host in view.control_plane)
 
 
-def in_force(state: StateRecord) -> StateRecord:
+def with_running_spec_in_force(state: StateRecord) -> StateRecord:
     """Return the record with the running spec in force, and with the very images that the cluster ran."""
     return replace(state, images={**state.images, **state.ran.images}, ran=replace(state.ran, in_force=True))
 
 
-def wrong_version(view: ClusterView) -> Hold | None:
+def hold_for_wrong_version(view: ClusterView) -> Hold | None:
     """Return the hold of a rebuild whose images are of another minor version than its snapshot, or None."""
     snapshot_version = view.state.version
     if not view.state.rebuild or not version_numbers(snapshot_version):

@@ -36,7 +36,7 @@ def operator_values(name: str, spec: SealClusterSpec, given: Mapping[str, Any]) 
     return dict(merged(merged(defaults, given), facts))
 
 
-def from_outside(name: str, command: str) -> str:
+def command_line_remedy(name: str, command: str) -> str:
     """Return the remedy for what only the command line can do. `command` does it, once the cluster was taken back."""
     return f"do it with the command line: sealcluster take-back {name}, then {command}"
 
@@ -49,7 +49,7 @@ def replaces_operator(before: SealClusterSpec, spec: SealClusterSpec) -> bool:
 
 def refused_inside(name: str, before: SealClusterSpec, spec: SealClusterSpec, state: StateRecord) -> Iterator[FieldError]:
     """Yield the changes that would stop the operator before it has finished them."""
-    edit, entry = from_outside(name, f"sealcluster edit {name}"), operator_entry(spec)
+    edit, entry = command_line_remedy(name, f"sealcluster edit {name}"), operator_entry(spec)
     if entry is None and operator_entry(before) is not None:
         yield _refusal("spec.images", f"the operator cannot end its own management of this cluster; {edit}")
     if entry is not None and value_at(entry.values or {}, "operator", "replicas") == 0:

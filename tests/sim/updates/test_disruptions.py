@@ -81,7 +81,7 @@ def test_the_upgrade_and_its_settings_follow_that_join_also_with_another_operato
 
 @pytest.mark.thorough
 def test_two_members_wait_for_a_third_if_the_records_lack_what_ran_and_the_status_names_the_way_out(monkeypatch):
-    monkeypatch.setattr(state_store, "before_change", lambda state, _spec: state)  # as in earlier releases
+    monkeypatch.setattr(state_store, "with_running_spec_saved", lambda state, _spec: state)  # as in earlier releases
 
     async def scenario(sim):
         await sim.settled()

@@ -12,7 +12,7 @@ import yaml
 from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.state import cluster_lock
 from sealcluster.images.registry import transport
-from sealcluster.rules.host_removal import give_up
+from sealcluster.rules.host_removal import down_host_remedy
 from sealcluster.rules.rollout.approval import missing_approval
 from simulator.model.images import CNI, ROOTFS
 from unit.core.views import running_view, spec, view
@@ -239,7 +239,7 @@ def test_remedies_name_options_instead_of_annotations():
 
 def test_the_remedy_for_a_dead_host_names_commands_of_the_command_line():
     seen = running_view(3)
-    assert cli_remedy(give_up(seen, seen.hosts["m2"])) == (
+    assert cli_remedy(down_host_remedy(seen, seen.hosts["m2"])) == (
         "bring m2 back or, if it is lost for good, remove it from spec.hosts: sealcluster status c -o yaml > c.yaml, delete m2 in that file, "
         "then sealcluster apply -f c.yaml --acknowledge-lost m2=id-m2"
     )

@@ -16,7 +16,7 @@ from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.core.errors import TerminalError
-from sealcluster.rules.adoption.conversion import reset_refused, undo_refused
+from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 
 
 def delete(
@@ -51,7 +51,7 @@ def delete(
         )
     state = context.environment.run(records.management.load_state())[0] if policy is DeletionPolicy.RESET else None
     if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
-        refusal = reset_refused() if state.converted else undo_refused()
+        refusal = reset_refused_problem() if state.converted else undo_refused_problem()
         raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)
     confirm("delete", applied.name, _effect(applied, policy, hosts=len(state.inventory) if state else 0), yes=yes)
     if policy is DeletionPolicy.RESET:

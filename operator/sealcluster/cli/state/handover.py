@@ -9,7 +9,7 @@ from pathlib import Path
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TerminalError
-from sealcluster.rules.self_management import from_outside
+from sealcluster.rules.self_management import command_line_remedy
 
 FILE = "handed-over.json"
 
@@ -67,7 +67,7 @@ def refuse(directory: Path, doing: str, command: str = "the same command") -> No
         raise TerminalError(
             f"{doing} {destination.name}: it manages itself, and its operator cannot do that",
             reason=Reason.INVALID_SPEC,
-            remedy=from_outside(destination.name, command),
+            remedy=command_line_remedy(destination.name, command),
         )
     if destination.complete:
         raise TerminalError(

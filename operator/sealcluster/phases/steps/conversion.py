@@ -1,4 +1,8 @@
-"""Carry out the two steps of a foreign host's conversion: its preparation, and the image's script."""
+"""Carry out the two steps of a foreign host's conversion: its preparation, and the image's script.
+
+A host of an adopted cluster is foreign while it runs what another tool has installed. Its conversion replaces that
+with a built-in image.
+"""
 
 from __future__ import annotations
 
@@ -8,20 +12,22 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.rules.adoption.conversion import host_obstacles, needs_preparation, prepare_job, still_foreign
+from sealcluster.rules.adoption.conversion import host_obstacles, needs_preparation, prepare_job, without_rewritten_parts
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 
 
 async def prepare(context: Context, view: ClusterView, host: HostView) -> None:
     """Inspect a foreign host and prepare it for its conversion, unless nothing is left to do.
 
-    Raises TerminalError, with nothing touched, if a difference stops the conversion.
+    The preparation connects the host to the registry and to the control plane's name, and saves the flags that the
+    kubelet would lose with its former unit. Raises TerminalError, with nothing touched, if a difference stops the
+    conversion.
     """
     inspection = await context.executor.inspect(host.name)
     if inspection.error:
         text = f"asking the API on {host.name}: {inspection.error}"
         raise TransientError(text, reason=Reason.CONTROL_PLANE_UNHEALTHY, host=host.name)
-    inspection = still_foreign(view, host, inspection)
+    inspection = without_rewritten_parts(view, host, inspection)
     only_this_host = ForeignCluster(inspection, {host.name: inspection}, view.now)
     if error := refusal(host_obstacles(view, only_this_host), "converting the host"):
         raise error

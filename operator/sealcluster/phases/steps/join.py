@@ -42,6 +42,7 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
     # A worker's kubelet keeps this name. /etc/hosts resolves it to the leader now, and later to the worker's own load
     # balancer.
     address = leader.node_ip if host.is_control_plane else view.spec.endpoint.domain
+    # `in_use` returns the certificate and the key of the CA that hosts trust, also while a rotation keeps two CAs.
     discovery = Discovery(f"{address}:{view.spec.endpoint.port}", in_use(view.pki.ca)[0], token)
     job = Job(JOIN_JOB, _membership_digest(view, host), _join_operation(view, host, discovery), timeout=JOIN_TIMEOUT)
     await context.executor.run(host.name, job, reason=Reason.KUBEADM_JOIN_FAILED)
@@ -52,7 +53,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
     inputs = cluster_inputs(view)
     config = render_join(inputs, node_inputs(view, host), discovery, control_plane=host.is_control_plane)
     kubelet_server = ""
-    local_api_address = ""
+    local_api_address = ""  # if set, /etc/hosts resolves the control plane's name to it before kubelet starts
     if host.is_control_plane:
         role = "control-plane"
         files = (*static_files(view, host), *api_server_files(view))

@@ -77,7 +77,7 @@ def rewritten_by_kubeadm(host: HostView) -> bool:
     return any(step in host.facts.journal for step in (ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB))
 
 
-def still_foreign(view: ClusterView, host: HostView, inspection: HostInspection) -> HostInspection:
+def without_rewritten_parts(view: ClusterView, host: HostView, inspection: HostInspection) -> HostInspection:
     """Return the inspection without what kubeadm has rewritten from the spec, which cannot be compared any more."""
     if any(rewritten_by_kubeadm(server) for server in view.control_plane):
         inspection = replace(inspection, documents={})
@@ -193,7 +193,7 @@ def _load_balancer_is_ready(view: ClusterView, host: HostView) -> bool:
     return balancer_written(view, host) and balancer_answers(view, host)
 
 
-def undo_refused(phase: str = "") -> Problem:
+def undo_refused_problem(phase: str = "") -> Problem:
     """Return the problem that says why an adoption is not undone during a restore."""
     text = "etcd is being restored, and the cluster's static pods and snapshots lie in the directory that undoing the adoption deletes"
     remedy = (
@@ -202,7 +202,7 @@ def undo_refused(phase: str = "") -> Problem:
     return Problem(Reason.ADOPTION_REFUSED, text, phase=phase, remedy=remedy, cluster=True)
 
 
-def reset_refused(phase: str = "") -> Problem:
+def reset_refused_problem(phase: str = "") -> Problem:
     """Return the problem that says why a converted cluster is not deleted with its data while the spec has `adopt`."""
     text = "the conversion has begun, so the adoption cannot be undone, and a cluster with spec.adopt is never reset"
     remedy = "to delete all its data, remove spec.adopt; to keep it running, delete it with the policy Retain"

@@ -11,7 +11,7 @@ from sealcluster.api import duration
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd.snapshots import KEYS_JOB, has_failed_snapshot, has_healthy_member, reason_for_snapshot, unsaved_keys
+from sealcluster.rules.etcd.snapshots import KEYS_JOB, has_failed_snapshot, has_healthy_member, keys_awaiting_backup, reason_for_snapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ def next_backup(view: ClusterView) -> NextBackup | None:
     if host is None:
         return None
     snapshot = _snapshots(host)[0]
-    keys = unsaved_keys(view)
+    keys = keys_awaiting_backup(view)
     why = "the cluster's keys have changed" if keys else "the store does not have the newest snapshot"
     if not view.backups.found:
         return NextBackup(host.name, snapshot, 0, why)
@@ -71,7 +71,7 @@ def _source_host(view: ClusterView) -> HostView | None:
     """
     hosts = [host for host in view.joined_control_plane if host.facts is not None and not host.leaving]
     with_snapshots = [host for host in hosts if _snapshots(host)]
-    keys = unsaved_keys(view)
+    keys = keys_awaiting_backup(view)
     if keys is not None:
         # Only a snapshot from after the change is sure to be readable with the new keys.
         for host in with_snapshots:

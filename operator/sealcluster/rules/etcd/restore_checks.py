@@ -28,9 +28,9 @@ from sealcluster.rules.etcd.restore import (
     snapshot_of,
     source_of,
 )
-from sealcluster.rules.host_removal import acknowledge, acknowledged, out_of_reach, replaced
-from sealcluster.rules.kubernetes_versions import reason_not_to_return
-from sealcluster.rules.self_management import from_outside
+from sealcluster.rules.host_removal import acknowledge_command, acknowledged, out_of_reach, replaced
+from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
+from sealcluster.rules.self_management import command_line_remedy
 
 LOST_AFTER = 300.0
 """Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
@@ -67,13 +67,13 @@ def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
     """Require that the operator does not run in the cluster that it restores."""
     if not view.inside:
         return None
-    remedy = restore_from_outside(view.name, request)
+    remedy = restore_command_line_remedy(view.name, request)
     return Obstacle("the operator runs in this cluster, and would stop its own API", remedy)
 
 
-def restore_from_outside(name: str, request: str) -> str:
+def restore_command_line_remedy(name: str, request: str) -> str:
     """Return the remedy for a restore of a cluster that manages itself."""
-    return from_outside(name, f"sealcluster restore {name} --snapshot {request.partition('@')[0].strip()}")
+    return command_line_remedy(name, f"sealcluster restore {name} --snapshot {request.partition('@')[0].strip()}")
 
 
 def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:
@@ -138,7 +138,7 @@ def _version_can_return(view: ClusterView, request: str) -> Obstacle | None:
     """Require that a return to an earlier version is possible, and that the snapshot fits a return that has begun."""
     earlier = earlier_version(view, request)
     if earlier is not None:
-        why_not = reason_not_to_return(view, earlier)
+        why_not = reason_not_to_roll_back(view, earlier)
         return Obstacle(why_not) if why_not else None
     if _is_returning(view):
         version = view.state.restore.version
@@ -191,7 +191,7 @@ def reason_to_await_kubelets(view: ClusterView) -> Wait | None:
 
 
 # --- problems that only a person can solve ----------------------------------------------------------------------------
-def lost_quorum(view: ClusterView, patience: float = LOST_AFTER) -> tuple[Problem, ...]:
+def lost_quorum_problems(view: ClusterView, patience: float = LOST_AFTER) -> tuple[Problem, ...]:
     """Return a problem if the API is down because half of the control-plane hosts or more are lost.
 
     `patience` is the number of seconds after which an unreachable host counts as lost.
@@ -217,7 +217,7 @@ def lost_quorum(view: ClusterView, patience: float = LOST_AFTER) -> tuple[Proble
     return (Problem(Reason.ETCD_UNHEALTHY, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
-def second_cluster(view: ClusterView) -> tuple[Problem, ...]:
+def second_cluster_problems(view: ClusterView) -> tuple[Problem, ...]:
     """Return a problem if some control-plane hosts run another etcd cluster than the rest.
 
     Hosts that leave do not count, because they are cleaned anyway.
@@ -234,7 +234,7 @@ def second_cluster(view: ClusterView) -> tuple[Problem, ...]:
     return (Problem(Reason.ETCD_UNHEALTHY, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
-def lost_in_restore(view: ClusterView) -> tuple[Problem, ...]:
+def lost_host_problems(view: ClusterView) -> tuple[Problem, ...]:
     """Return a problem if the running restore waits for lost hosts.
 
     If the snapshot is lost with them, the remedy names another one.
@@ -256,7 +256,7 @@ def lost_in_restore(view: ClusterView) -> tuple[Problem, ...]:
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
-def source_given_up(view: ClusterView, source: HostView) -> tuple[Problem, ...]:
+def leaving_source_problems(view: ClusterView, source: HostView) -> tuple[Problem, ...]:
     """Return a problem if the restored etcd stays down on a host that leaves. Nothing is repaired or renewed there."""
     if not source.leaving or out_of_reach(source) or source.etcd_down_for < LOST_AFTER:
         return ()
@@ -340,7 +340,7 @@ def _remedy_with_new_request(view: ClusterView, lost: Iterable[HostView], reques
 
 def _remedy_for_lost_hosts(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
     """Return the remedy that acknowledges these hosts as lost and restores etcd without them."""
-    command = f"{acknowledge(view, *lost)} {RESTORE_ANNOTATION}={request}"
+    command = f"{acknowledge_command(view, *lost)} {RESTORE_ANNOTATION}={request}"
     host, revision = parse_request(request)
     what = "a snapshot" if revision else f"etcd from the data of {host}, which lack any writes that it had not applied"
     removal = "remove them from spec.hosts and " if view.by_operator else ""  # `sealcluster restore` does that itself

@@ -13,7 +13,7 @@ from sealcluster.core.ops import Job, SetSafeguards, SnapshotSchedule
 from sealcluster.core.paths import SNAPSHOT_TIMER
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS, newest_version, spared, spared_until
+from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS, newest_version, spared_snapshots, spared_until
 from sealcluster.rules.host_removal import ours
 
 SAFEGUARDS_JOB = "safeguards"
@@ -89,6 +89,6 @@ def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
         offset=offset,
         version=newest_version(view),
         keep=settings.keep,
-        spared=spared(view, host),
+        spared=spared_snapshots(view, host),
         spared_until=spared_until(view, host),
     )

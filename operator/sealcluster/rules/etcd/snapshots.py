@@ -55,7 +55,7 @@ def reason_for_snapshot(view: ClusterView, host: HostView) -> str | None:
         return "it is being taken"
     if open_request(view, host):
         return "it was requested"
-    if before_update(view, host):
+    if update_awaiting_snapshot(view, host):
         return "the host is about to be updated"
     if keys_awaiting_snapshot(view, host):
         return "a backup must follow the change of the keys"
@@ -132,7 +132,7 @@ def newest_version(view: ClusterView) -> str:
     return max([view.running_version, *map(view.version_of, reachable)], key=version_numbers)
 
 
-def spared(view: ClusterView, host: HostView) -> tuple[int, ...]:
+def spared_snapshots(view: ClusterView, host: HostView) -> tuple[int, ...]:
     """Return the numbers of the host's snapshots that must stay, so that the control plane can return to them.
 
     During an update, and for ROLLBACK_PERIOD after an upgrade, these are the newest one of each other version.
@@ -193,7 +193,7 @@ def open_request(view: ClusterView, host: HostView) -> str | None:
     return None if host.done(REQUESTED_JOB, request_digest) else request_digest
 
 
-def unsaved_keys(view: ClusterView) -> str | None:
+def keys_awaiting_backup(view: ClusterView) -> str | None:
     """Return the digest of the cluster's keys if they have changed since the last backup."""
     if view.spec.etcd.backup is None or view.hold is not None or not view.state.backed_up_keys:
         return None
@@ -208,7 +208,7 @@ def keys_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
 
     One snapshot is enough, and the other hosts keep their older ones.
     """
-    keys = unsaved_keys(view)
+    keys = keys_awaiting_backup(view)
     if keys is None:
         return None
     staying = [other for other in view.joined_control_plane if not other.leaving]
@@ -223,7 +223,7 @@ def keys_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
     return None if is_taken else keys
 
 
-def before_update(view: ClusterView, host: HostView) -> str | None:
+def update_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
     """Return the digest of a control-plane host's pending update if the host must take a snapshot before it."""
     if not host.is_control_plane or host.name not in view.updates.outdated:
         return None

@@ -55,7 +55,7 @@ def needed_patch(view: ClusterView, host: HostView) -> str | None:
     return _tag_for(view, host, needed)
 
 
-def member_behind(view: ClusterView, host: HostView) -> Wait | None:
+def waiting_for_member_patch(view: ClusterView, host: HostView) -> Wait | None:
     """Return the wait for a member that needs a late patch before this host's next upgrade, if there is one."""
     image = _next_image(view, host)
     if image is None or needed_patch(view, host):

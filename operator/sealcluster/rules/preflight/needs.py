@@ -64,7 +64,7 @@ def _file_names_in(images: Sequence[ImageInfo]) -> set[str]:
     names: set[str] = set()
     for image in images:
         if image.type != "application":
-            names.update(path.rpartition("/")[2] for path in image.opaque)
+            names.update(path.rpartition("/")[2] for path in image.opaque)  # no templates or small texts
     return names
 
 
@@ -150,6 +150,7 @@ def _check_haproxy_image(view: ClusterView, host: HostView, facts: HostFacts) ->
         return
     cause = "" if facts.ipvs else ", because its kernel has no IPVS"
     remedy = "set spec.endpoint.loadBalancerImage to an image of haproxy that the host can pull"
+    # The label `image` names lvscare's container image.
     ipvs_would_allow_lvscare = not facts.ipvs and any("image" in image.labels for image in images)
     if ipvs_would_allow_lvscare:
         remedy = f"install the kernel's module ip_vs, or {remedy}"

@@ -1,4 +1,9 @@
-"""Tell how far the update of a host has come, from its journal and the state record."""
+"""Tell how far the update of a host has come, from its journal and the state record.
+
+In `view.updates`, a host with other images or files than the spec's is `outdated` until its update begins, which is
+after its drain, and `updating` from then on. An `unconfigured` host has other settings of kubeadm. A control-plane
+host is `ahead` if it runs a newer Kubernetes than the spec asks for.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +16,7 @@ from sealcluster.rules.rollout.operating_system import reason_for_os_work, task_
 
 
 def needs_drain(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host has to be drained for an update, and was not drained yet."""
+    """Return True if the host has to be drained for an update, and that update has not got past its drain."""
     if host.name in view.updates.outdated:
         return True
     if host.name in view.updates.updating:
@@ -77,6 +82,7 @@ def earlier_update_failed(view: ClusterView, host: HostView) -> bool:
     assert host.facts is not None
     journal = host.facts.journal
     if UPDATE_JOB in journal:
+        # An update counts as ended once the images' init script has run after its start.
         has_ended = host.done(INIT_SCRIPT) and host.facts.after(INIT_SCRIPT, UPDATE_JOB)
         if not has_ended:
             return True

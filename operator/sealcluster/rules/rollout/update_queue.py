@@ -19,14 +19,14 @@ from sealcluster.rules.disruption import (
     cordoned,
     first_obstacle,
     max_unavailable,
+    names_in_maintenance,
     reason_not_to_disrupt,
     reason_not_to_drain,
-    set_aside,
     unavailable_hosts,
 )
 from sealcluster.rules.distribute_registry import tree_ready
-from sealcluster.rules.etcd.snapshots import before_update
-from sealcluster.rules.etcd.versions import member_behind, needed_patch
+from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
+from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
@@ -278,7 +278,7 @@ class UpdateQueue:
         view = self._view
         begun = [host.name for host in self._begun]
         leaving = [host.name for host in view.leaving if _awaits_drain_for_removal(view, host)]
-        unavailable = unavailable_hosts(view, *begun, *set_aside(view), *leaving)
+        unavailable = unavailable_hosts(view, *begun, *names_in_maintenance(view), *leaving)
         for host in self._queue:
             unavailable.pop(host.name, None)
         return unavailable
@@ -324,7 +324,7 @@ def reason_not_to_update(view: ClusterView, host: HostView) -> Wait | None:
         _wait_for_disruption_gate,
         _wait_for_new_authorities,
         _wait_for_snapshots,
-        member_behind,
+        waiting_for_member_patch,
     )
     return first_obstacle((partial(check, view) for check in checks), host)
 
@@ -362,7 +362,7 @@ def _wait_for_snapshots(view: ClusterView, host: HostView) -> Wait | None:
     for member in (host, *view.control_plane):
         if not view.joined(member) or member.maintenance or member.leaving:
             continue
-        if before_update(view, member):
+        if update_awaiting_snapshot(view, member):
             return waits.for_step(f"a snapshot of etcd on {member.name}", "etcd-snapshots", member.name)
     return None
 
