@@ -71,7 +71,7 @@ def assert_known_as(here, hosts, token, name):
 def assert_rights_of_a_developer(kubeconfig):
     assert "kube-root-ca.crt" in answer(kubeconfig, "get", "configmaps", "-n", "default")
     assert "Forbidden" in answer(kubeconfig, "get", "configmaps", "-n", "kube-system")
-    assert "Forbidden" in answer(kubeconfig, "create", "configmap", "mine", "-n", "default")
+    assert "is forbidden" in answer(kubeconfig, "create", "configmap", "mine", "-n", "default")
 
 
 def api_server(here, host):
