@@ -362,3 +362,12 @@ async def test_the_manifest_of_an_interrupted_trial_is_replaced_by_the_one_that_
     m1.file(f"{ROOT}/bin/kubeadm").write_text("#!/bin/sh\nexit 5\n")
     assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: InitConfiguration\n"))).rc == 5
     assert manifest.read_text() == "worked"
+    assert "systemctl restart kubelet.service" in calls()
+
+
+async def test_kubelet_restarts_after_a_rollback_of_the_static_pods(m1, calls, staged):
+    """One that has started without an API server removes no pod, so it would never start the former ones."""
+    m1.box.tool("systemctl", (m1.box.bin / "systemctl").read_text().replace("show*)", "start*) exit 1 ;;\nshow*)"))
+    assert (await do(m1, KubeadmConfigure(ROOT, "m1"))).rc == 1
+    assert staged()[1:] == ["v1.34.4"] * 3
+    assert calls()[-1] == "systemctl restart kubelet.service"

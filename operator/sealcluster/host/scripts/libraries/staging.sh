@@ -110,7 +110,8 @@ replace_static_pods() {
 	[ -n "$crashed" ] || [ -n "$(running_container etcd)" ] || crashed=etcd
 	roll_back_pods || printf 'restoring the static pods failed: %s\n' "$(disk_usage "$R/etc")"
 	return_to_former_kubelet
-	systemctl start kubelet.service
+	# A kubelet that has not reached an API server since its start removes no pod. The refused one would keep the former one from starting.
+	systemctl restart kubelet.service
 	[ -n "$cause" ] || printf 'replacing the static pods: the control plane was not ready within 5 minutes; the former ones are back\n' >&2
 	return 1
 }

@@ -24,6 +24,7 @@ undo_interrupted_trial() {
 	[ -e "$S/restarting" ] && [ -e "$working" ] || return 0
 	[ "$(named_api_files "$working")" != "$(named_api_files "$pod_manifests/kube-apiserver.yaml")" ] || return 0
 	put_manifest "$working" kube-apiserver || fail "changing settings: restoring the API server's manifest failed: $(disk_usage "$R/etc")"
+	systemctl restart kubelet.service # without an API server, the running one would not remove the refused pod
 }
 
 kubeadm=$R$root/bin/kubeadm
