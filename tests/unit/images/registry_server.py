@@ -56,7 +56,7 @@ class Registry:
         self._runner: web.AppRunner | None = None
 
     async def __aenter__(self) -> Registry:
-        app = web.Application()
+        app = web.Application(client_max_size=64 * 2**20)  # the layer with the operator's package is larger than aiohttp's 1 MiB
         self.routes(app.router)
         app.on_response_prepare.append(self._add_header)
         self._runner = web.AppRunner(app, shutdown_timeout=0.1)
