@@ -1,10 +1,12 @@
 """plan, preflight and status change no host, no record and no fencing number."""
 
+import asyncio
 import json
 
 import pytest
 
 from simulator.model.images import CNI, ROOTFS
+from simulator.model.kube import NODE_GRACE
 
 
 @pytest.fixture
@@ -100,6 +102,7 @@ def test_status_of_a_degraded_cluster_shows_the_problem(cli, golden):
     machines = cli.machines("a", "b")
     cli.run(nodes="10.0.0.12")
     cli.environment.power_off(machines["b"])
+    cli.environment.run(asyncio.sleep(NODE_GRACE))  # on the model's clock: Kubernetes must have missed the Node
     golden("status-degraded.txt", cli("status").out)
 
 
