@@ -303,6 +303,8 @@ def test_the_operator_takes_the_settings_that_it_gets(case: str) -> None:
 def test_every_setting_can_be_set() -> None:
     known = {PREFIX + name.upper() for name in Settings.model_fields}
     given = {name for case in cases() for name in environment(case) if name.startswith(PREFIX)}
+    self_managed = container(render("--set", IMAGE, "--set", "selfManaged.enabled=true,selfManaged.cluster=one"))
+    given |= {variable["name"] for variable in self_managed["env"]}
     assert known - given == {"SEALCLUSTER_KUBECONFIG"}, "a pod uses its ServiceAccount; all else is for the chart"
 
 
