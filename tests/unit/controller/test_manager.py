@@ -62,7 +62,9 @@ def test_the_registrar_follows_the_newest_object_in_any_order_of_events(
     class Reconciler:
         done = False
 
-        def __init__(self, _client: Any, _adapters: Any, _instance: str, body: Mapping[str, Any], *_: Any, **_options: Any) -> None:
+        def __init__(
+            self, _client: Any, _adapters: Any, _instance: str, body: Mapping[str, Any], *_: Any, inherited: bool, inside: Any
+        ) -> None:
             self.uid, self.created = body["metadata"]["uid"], body["metadata"]["creationTimestamp"]
             running.append(self.uid)
 
