@@ -1,4 +1,4 @@
-"""Model of kubeadm: effects of `init`, `join` and `reset` on a machine and its cluster."""
+"""Model of kubeadm: effects of `init`, `join`, `upgrade`, new settings and `reset` on a machine and its cluster."""
 
 from __future__ import annotations
 
