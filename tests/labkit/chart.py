@@ -18,6 +18,7 @@ NAMESPACE = "sealcluster-system"
 KUBERNETES = "v1.34.4"
 """Kubernetes version for rendering. The default of a helm that was built from its module is 1.20."""
 IMAGE = "image.repository=registry.example/sealcluster-operator"
+SELF_MANAGED = "selfManaged.enabled=true,selfManaged.cluster=one,selfManaged.apiServerPort=7443"
 
 Manifest = dict[str, Any]
 

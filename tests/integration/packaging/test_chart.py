@@ -14,7 +14,22 @@ import promql_parser
 import pytest
 import yaml
 
-from labkit.chart import CHART, GOLDEN, IMAGE, KUBERNETES, NAMESPACE, ROOT, Manifest, cases, golden, helm, render, template, values_of
+from labkit.chart import (
+    CHART,
+    GOLDEN,
+    IMAGE,
+    KUBERNETES,
+    NAMESPACE,
+    ROOT,
+    SELF_MANAGED,
+    Manifest,
+    cases,
+    golden,
+    helm,
+    render,
+    template,
+    values_of,
+)
 from sealcluster.api.conditions import Reason
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Outcome
@@ -303,7 +318,7 @@ def test_the_operator_takes_the_settings_that_it_gets(case: str) -> None:
 def test_every_setting_can_be_set() -> None:
     known = {PREFIX + name.upper() for name in Settings.model_fields}
     given = {name for case in cases() for name in environment(case) if name.startswith(PREFIX)}
-    self_managed = container(render("--set", IMAGE, "--set", "selfManaged.enabled=true,selfManaged.cluster=one"))
+    self_managed = container(render("--set", IMAGE, "--set", SELF_MANAGED))
     given |= {variable["name"] for variable in self_managed["env"]}
     assert known - given == {"SEALCLUSTER_KUBECONFIG"}, "a pod uses its ServiceAccount; all else is for the chart"
 

@@ -3,9 +3,7 @@
 import pytest
 import yaml
 
-from labkit.chart import IMAGE, NAMESPACE, template
-
-SELF_MANAGED = "selfManaged.enabled=true,selfManaged.cluster=one,selfManaged.apiServerPort=7443"
+from labkit.chart import IMAGE, NAMESPACE, SELF_MANAGED, template
 
 
 def deployment(replicas):
