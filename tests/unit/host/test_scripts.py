@@ -201,3 +201,10 @@ def test_values_of_each_type():
 def test_invalid_shell_values_are_refused(values):
     with pytest.raises(ValueError):
         scripts.assign(values)
+
+
+def test_kubectl_leaves_no_cache_in_roots_home():
+    """Cleaning removes the cache only where SealCluster wrote root's kubeconfig, which a host in the middle of its join does not have yet."""
+    calls = [line for name in NAMES for line in scripts.source(name).splitlines() if "kubectl --" in line]
+    assert calls
+    assert [call for call in calls if "--cache-dir /dev/null" not in call] == []

@@ -5,7 +5,7 @@ api_files=/etc/kubernetes/pki/api-server
 api_files_label=sealcluster.io/api-server-file
 
 in_kube_system() {
-	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 20s -n kube-system "$@"
+	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 20s -n kube-system "$@"
 }
 
 # named_api_files <file or directory>...: prints the names of the files that these configurations or manifests refer to.

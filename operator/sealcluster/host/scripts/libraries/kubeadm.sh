@@ -158,7 +158,7 @@ follow_admin_kubeconfig() {
 
 # publish_authority: makes in/ca (PEM in base64) the CA that `kubeadm join` finds in the cluster.
 publish_authority() {
-	kubectl="kubectl --kubeconfig $R/etc/kubernetes/admin.conf -n kube-public"
+	kubectl="kubectl --kubeconfig $R/etc/kubernetes/admin.conf --cache-dir /dev/null -n kube-public"
 	tries=0
 	until $kubectl get configmap cluster-info --ignore-not-found -o yaml >in/cluster-info 2>in/error; do
 		tries=$((tries + 1))

@@ -32,7 +32,7 @@ prepare_to_leave() {
 # Controllers keep their leases when they end. Those of other hosts would wait 15 seconds for them to expire.
 release_leases() {
 	for lease in kube-controller-manager kube-scheduler; do
-		set -- kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 2s -n kube-system
+		set -- kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 2s -n kube-system
 		holder=$("$@" get lease "$lease" -o 'jsonpath={.spec.holderIdentity}') && [ "${holder%_*}" = "$(cat /proc/sys/kernel/hostname)" ] || continue
 		at='"path":"/spec/holderIdentity","value"'
 		"$@" patch lease "$lease" --type=json -p "[{\"op\":\"test\",$at:\"$holder\"},{\"op\":\"replace\",$at:\"\"}]" >/dev/null
@@ -58,7 +58,7 @@ await_restart() {
 	[ -e "$S/restarting" ] || return 0
 	systemctl start kubelet.service
 	for _ in $(seq 45); do
-		kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 3s get --raw /readyz >/dev/null 2>&1 && break
+		kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 3s get --raw /readyz >/dev/null 2>&1 && break
 		sleep 2
 	done
 	rm -f "$S/restarting"

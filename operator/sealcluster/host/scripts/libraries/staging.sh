@@ -3,7 +3,7 @@
 # Uses: kubeadm kubelet upgrade leave static_pods api_server_files
 
 cluster() {
-	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 20s -n kube-system "$@"
+	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 20s -n kube-system "$@"
 }
 
 image_in() {

@@ -4,7 +4,7 @@
 # lacks <kind> <name>: does the cluster say that kube-system has no such object?
 lacks() {
 	[ -e "$R/etc/kubernetes/admin.conf" ] &&
-		found=$(kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout=20s -n kube-system get "$1" "$2" --ignore-not-found -o name) &&
+		found=$(kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout=20s -n kube-system get "$1" "$2" --ignore-not-found -o name) &&
 		[ -z "$found" ]
 }
 

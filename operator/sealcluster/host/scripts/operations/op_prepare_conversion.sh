@@ -36,7 +36,7 @@ follow_admin_kubeconfig
 
 # `kubeadm join` takes the address of the API from there.
 if [ -e "$R/etc/kubernetes/manifests/kube-apiserver.yaml" ]; then
-	set -- kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --request-timeout 20s -n kube-public
+	set -- kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 20s -n kube-public
 	"$@" get configmap cluster-info --ignore-not-found -o yaml >in/cluster-info || fail "$doing: reading the ConfigMap cluster-info failed"
 	[ ! -s in/cluster-info ] || grep -q -F -e "server: $server" in/cluster-info ||
 		sed "s#server: https://[^ \\]*#server: $server#; /^  resourceVersion:/d" in/cluster-info | "$@" replace -f - ||

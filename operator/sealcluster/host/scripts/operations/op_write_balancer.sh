@@ -11,7 +11,7 @@ left() {
 }
 
 reaches_api() {
-	kubectl --kubeconfig "$R/etc/kubernetes/kubelet.conf" --request-timeout 3s get --raw /livez >/dev/null 2>&1
+	kubectl --kubeconfig "$R/etc/kubernetes/kubelet.conf" --cache-dir /dev/null --request-timeout 3s get --raw /livez >/dev/null 2>&1
 }
 
 # An interrupted job has listed them already.
