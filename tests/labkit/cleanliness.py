@@ -98,6 +98,11 @@ def settings():
     return found
 
 
+def routes(*family):
+    # A route from a router's advertisement shows the rest of its lifetime.
+    return sorted(re.sub(r" expires -?[0-9]+sec", "", line) for line in run("ip", *family, "route", "show", "table", "all"))
+
+
 def mounts():
     found = set()
     for line in open("/proc/self/mountinfo"):
@@ -111,8 +116,8 @@ print({
     "files": files(), "units": units(), "settings": settings(),
     "links": [l.split(": ")[1].split("@")[0] for l in run("ip", "-o", "link")],
     "addresses": sorted(" ".join(l.split()[1:4]) for l in run("ip", "-o", "addr") if " fe80" not in l),
-    "routes": sorted(run("ip", "route", "show", "table", "all")),
-    "routes6": sorted(l for l in run("ip", "-6", "route", "show", "table", "all") if "fe80" not in l and "ff00" not in l),
+    "routes": routes(),
+    "routes6": sorted(l for l in routes("-6") if "fe80" not in l and "ff00" not in l),
     "policy": run("ip", "rule"),
     "iptables": rules("iptables-save"), "ip6tables": rules("ip6tables-save"), "nft": run("nft", "list", "tables"),
     "ipsets": run("ipset", "list", "-n"), "ipvs": run("ipvsadm", "-Ln") if os.path.exists("/proc/net/ip_vs") else [],

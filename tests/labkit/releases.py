@@ -15,7 +15,7 @@ from labkit.built_in import mirror_with
 from labkit.manifests import ROOT
 from sealab.command import output_tail, run
 
-STAND_IN = "fb2127f578ec1ee5fc032146951111c1ba5aa5ed"
+STAND_IN = "d2ce2c085b4e235390e3dec2a3b4bb0d8854cf73"
 """Commit that is taken for a release as long as no release has a tag. Its CustomResourceDefinition lacks fields."""
 
 

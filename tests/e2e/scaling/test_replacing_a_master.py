@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from labkit.product import commands, wait_for
+from labkit.product import journal, wait_for
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 
@@ -37,11 +37,11 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     fault.power_off(lab, machines["m2"])
     here.apply(here.site.document(["m2", "m3"]))
     message_with(here, "removing etcd member m1 would leave 1 healthy of 2 members, 2 are needed for quorum", 150)
-    before = commands(machines["m1"])
+    before = journal(machines["m1"])
     here.apply(trio)
     fault.power_on(lab, machines["m2"])
     here.ready()
-    assert commands(machines["m1"]) == before, "its row went and came back: nothing was done to it"
+    assert journal(machines["m1"])[len(before) :] == [], "its row went and came back: nothing was done to it"
 
     # the first master dies
     lost = machines["m1"]
