@@ -3,7 +3,7 @@
 Both start with local images: the script with unpacked images on its disk, the operator with images in its content store. A first pull
 into an empty store is not part of the comparison. The scenario `upgrade` compares upgrades of finished clusters. Compare only ratios within one
 run, because shared computers give noisy results. Who goes first changes from run to run: the second one finds warm memory.
-The scenario `line` measures the command line behind a thin and a long line.
+The scenario `line` measures the command line behind a thin and a long line, and `readme` the command of the README.
 """
 
 import argparse
@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 import bench_line
+import bench_readme
 import yaml
 
 from sealab import baseline, paths, plane
@@ -34,6 +35,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 OLDER, VERSION = PREVIOUS, KUBERNETES
 IMAGES = (f"kubernetes:{VERSION}", "lab-cni:v1", "hello:v1")
 SCENARIOS = {"1": (1, 0), "1+2": (1, 2), "3+2": (3, 2), "upgrade 3+2": (3, 2)}
+COMMAND_LINE_SCENARIOS = {"line": bench_line, "readme": bench_readme}
 STORE = paths.CACHE / "bench" / "store"
 LIMIT = 1800.0
 CLOCK_TICK = os.sysconf("SC_CLK_TCK")
@@ -302,23 +304,25 @@ def _used(pid: int) -> dict[str, float]:
 
 def main() -> int:
     """Runs the scenarios and prints a table, or JSON with -o json."""
+    known = [*SCENARIOS, *COMMAND_LINE_SCENARIOS]
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("scenarios", nargs="*", default=[*SCENARIOS, "line"])
+    parser.add_argument("scenarios", nargs="*", default=known)
     parser.add_argument("--runs", type=int, default=3, help="runs of each scenario; the table shows medians")
     parser.add_argument("--timeline", action="store_true", help="print every step with its times to stderr")
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     options = parser.parse_args()
-    if unknown := set(options.scenarios) - {*SCENARIOS, "line"}:
-        parser.error(f"there is no scenario {min(unknown)!r}; choose from {[*SCENARIOS, 'line']}")
-    rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios if scenario != "line"]
-    line = bench_line.measure(options.runs, timeline=options.timeline) if "line" in options.scenarios else {}
+    if unknown := set(options.scenarios) - set(known):
+        parser.error(f"there is no scenario {min(unknown)!r}; choose from {known}")
+    rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios if scenario in SCENARIOS]
+    chosen = {name: module for name, module in COMMAND_LINE_SCENARIOS.items() if name in options.scenarios}
+    figures = {name: module.measure(options.runs, timeline=options.timeline) for name, module in chosen.items()}
     if options.output == "json":
-        print(json.dumps([*rows, {"scenario": "line", **line}] if line else rows, indent=1))
+        print(json.dumps([*rows, *({"scenario": name, **figures[name]} for name in chosen)], indent=1))
         return 0
     if rows:
         _print_table(rows)
-    if line:
-        print(*bench_line.lines(line), sep="\n")
+    for name, module in chosen.items():
+        print(*module.lines(figures[name]), sep="\n")
     return 0
 
 

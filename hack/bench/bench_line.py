@@ -100,7 +100,7 @@ def create(source: Path, state: Path, line: str, *, timeline: bool) -> Creation:
         references = [registry.ref(image) for image in IMAGES]
         common = ["--state", str(state), "--insecure-registry", registry.address]
         for reference in references:
-            _sealcluster(source, ["image", "inspect", reference, *common], shown=False)
+            timed_command(source, ["image", "inspect", reference, *common], shown=False)
         if line == "thin":
             faults.throttle(lab, machine, THIN)
         words = ["run", *references, "--name", f"c{time.time_ns():x}", "--masters", machine.address, "--key", str(machine.key)]
@@ -108,13 +108,13 @@ def create(source: Path, state: Path, line: str, *, timeline: bool) -> Creation:
         counter = Path(f"/sys/class/net/{lab.layout.bridge}/statistics/tx_bytes")
         with delayed(lab, machine, ROUND_TRIP) if line == "long" else nullcontext():
             before = int(counter.read_text())
-            seconds, silence = _sealcluster(source, words, shown=timeline)
+            seconds, silence = timed_command(source, words, shown=timeline)
             return Creation(seconds, (int(counter.read_text()) - before) / (1 << 20), silence)
     finally:
         take_down(LAB)
 
 
-def _sealcluster(source: Path, words: list[str], *, shown: bool) -> tuple[float, float]:
+def timed_command(source: Path, words: list[str], *, shown: bool) -> tuple[float, float]:
     """Runs a command without a terminal. Returns its seconds, and the longest time between two lines of its output."""
     command = [sys.executable, "-c", "from sealcluster.cli.start import main; main()", *words]
     env = {**os.environ, "PYTHONPATH": str(source)}
