@@ -146,5 +146,7 @@ def test_the_operator_creates_a_cluster_and_a_newer_one_adds_only_a_host(managed
     content = "cd /var/lib/sealos/data/ha/rootfs && sha256sum built-from.json scripts/*"
     assert machines["m3"].exec(content).stdout == machines["m2"].exec(content).stdout
     assert machines["m3"].exec("test -e /etc/newer-recipe", check=False).returncode == 1
-    assert {name: (journal(machines[name]), condition_of(machines[name])) for name in BOTH} == before
+    for name, (jobs, condition) in before.items():
+        assert journal(machines[name]) == jobs
+        assert condition_of(machines[name]) == condition
     assert_pods_connected(cluster, ["m2", "m3"])

@@ -41,7 +41,9 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     here.apply(trio)
     fault.power_on(lab, machines["m2"])
     here.ready()
-    assert journal(machines["m1"])[len(before) :] == [], "its row went and came back: nothing was done to it"
+    # /etc/hosts lists the copies of the registry, and a host that is about to leave is none of them.
+    jobs = {job for _, job in journal(machines["m1"])[len(before) :]}
+    assert jobs <= {"hosts"}, "its row went and came back: nothing else was done to it"
 
     # the first master dies
     lost = machines["m1"]
