@@ -16,7 +16,7 @@ from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.encryption import foreign_key_file
 from sealcluster.rules.load_balancer import balancer_targets
-from sealcluster.rules.preflight.checks import checked_ports, join_ports, member_ports
+from sealcluster.rules.preflight.network import checked_ports, join_ports, member_ports
 
 MAX_PROBED = 100
 """Largest number of joining hosts to which a control-plane host connects at each observation."""

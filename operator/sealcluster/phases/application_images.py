@@ -9,22 +9,17 @@ can be replaced.
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from itertools import takewhile
 
 from sealcluster.api import AddOnState
-from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.images import ConfigStrategy
 from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
-from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
-from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -33,21 +28,32 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase, provisioning
 from sealcluster.phases.steps.add_ons import AddOnChange, add_on_job
-from sealcluster.render.variables import expand
 from sealcluster.rules import waits
 from sealcluster.rules.add_on_checks import check_application, check_version
 from sealcluster.rules.add_on_inputs import wanted_add_on
 from sealcluster.rules.add_ons import Need, Verdict, is_left_alone, judge_add_on
+from sealcluster.rules.application_commands import (
+    application_digest,
+    commands,
+    digests_of_all_architectures,
+    host_commands_digest,
+    job_digest,
+    job_name,
+    raw_commands,
+)
 from sealcluster.rules.application_configs import NO_CONFIGS, configs_digest, configs_of
+from sealcluster.rules.application_waits import (
+    KUBE_PROXY_START,
+    TIMEOUT,
+    images_before,
+    wait_for_cluster,
+    wait_for_earlier_add_on,
+    wait_for_unreachable_runner,
+)
 from sealcluster.rules.applications import find_sealos_call, installs_tool
-from sealcluster.rules.distribute_registry import tree_ready
-from sealcluster.rules.environment import application_env, entry_env, host_env
+from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd.restore import before_restore
-from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
-from sealcluster.rules.preflight.checks import CLUSTER, preflight
-from sealcluster.rules.preflight.packages import being_prepared
-from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rootfs_files import application_files
 
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
@@ -55,15 +61,6 @@ INSTALL = ActionType("install", "install {subject}", Stops.NOTHING)
 RECORD = ActionType("record", "record the configs of {subject}", Stops.NOTHING)
 APPLY = ActionType("apply", "apply the add-on {subject}", Stops.NOTHING)
 REMOVE = ActionType("remove", "remove the add-on {subject}", Stops.PODS)
-
-KUBE_PROXY_START = waits.for_health("kube-proxy to start")
-"""What the pod network waits for."""
-KUBE_PROXY_PORT = 10256
-"""Port of kube-proxy's health check."""
-TIMEOUT = 1800.0
-"""Seconds after which the commands of an image are ended."""
-EXPIRY = TIMEOUT + 60.0
-"""Seconds after which the commands must have ended on a host that does not answer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,8 +92,8 @@ class ApplicationImages(Phase):
                 if not commands(view, image, {}):
                     continue
                 total += 1
-                job = _job_name(image)
-                if host.done(job, _host_commands_digest(view, host, image)):
+                job = job_name(image)
+                if host.done(job, host_commands_digest(view, host, image)):
                     done += 1
                 else:
                     why = "they have not run here"
@@ -159,7 +156,7 @@ class ApplicationImages(Phase):
         """Return the action that applies, repairs or removes an add-on, or that first installs a tool for it."""
         if verdict.need is Need.NOTHING:
             return None
-        waiting_for = REACHABLE_API_SERVER if view.leader is None else _wait_for_unreachable_runner(view, image)
+        waiting_for = REACHABLE_API_SERVER if view.leader is None else wait_for_unreachable_runner(view, image)
         if verdict.need is Need.REMOVE:
             waiting_for = waiting_for or _wait_for_installation(view, image)
             return Action(self.name, REMOVE, why=verdict.text, waiting_for=waiting_for, subject=image.name)
@@ -171,7 +168,7 @@ class ApplicationImages(Phase):
             check_version(view, image)
             if earlier_change is not None:
                 waiting_for = earlier_change
-            waiting_for = waiting_for or _wait_for_cluster(view, image) or _wait_for_earlier_add_on(view, image)
+            waiting_for = waiting_for or wait_for_cluster(view, image) or wait_for_earlier_add_on(view, image)
 
         needs_host = bool(wanted.charts) or wanted.kustomized
         runner = _add_on_runner(view, image) if needs_host else None
@@ -189,7 +186,7 @@ class ApplicationImages(Phase):
 
     def _plan_commands(self, view: ClusterView, image: ImageInfo, earlier_change: Wait | None) -> Action:
         """Return the action that runs an application's commands, or that first installs a tool for them."""
-        waiting_for = earlier_change or _wait_for_unreachable_runner(view, image) or _wait_for_cluster(view, image)
+        waiting_for = earlier_change or wait_for_unreachable_runner(view, image) or wait_for_cluster(view, image)
         runner = _commands_runner(view, image)
         if runner is not None and waiting_for is None:
             installation = self._plan_missing_tool(view, runner, image)
@@ -207,7 +204,7 @@ class ApplicationImages(Phase):
             waiting_for=waiting_for,
             subject=image.name,
             watch=(host_name,) if waiting_for == KUBE_PROXY_START else (),
-            job=_job_name(image),
+            job=job_name(image),
         )
 
     def _plan_missing_tool(self, view: ClusterView, host: HostView, application: ImageInfo) -> Action | None:
@@ -215,12 +212,12 @@ class ApplicationImages(Phase):
 
         Such a tool comes from an image before the application, whose commands have run on another host only.
         """
-        if running_job(host, _job_name(application), add_on_job(application.name)):
+        if running_job(host, job_name(application), add_on_job(application.name)):
             return None
-        for image in _images_before(application, view.desired_images(host)):
-            if _is_tool(view, image) and not host.done(_job_name(image), _job_digest(view, image)):
+        for image in images_before(application, view.desired_images(host)):
+            if _is_tool(view, image) and not host.done(job_name(image), job_digest(view, image)):
                 why = f"image {application.name} may need it here"
-                return Action(self.name, INSTALL, host.name, why=why, subject=image.name, job=_job_name(image))
+                return Action(self.name, INSTALL, host.name, why=why, subject=image.name, job=job_name(image))
         return None
 
     def _plan_pod_network_repair(self, view: ClusterView, image: ImageInfo) -> Action:
@@ -230,7 +227,7 @@ class ApplicationImages(Phase):
             RUN,
             why="objects of the pod network are gone",
             subject=image.name,
-            job=_job_name(image),
+            job=job_name(image),
         )
         if view.leader is None:
             return replace(action, waiting_for=REACHABLE_API_SERVER)
@@ -251,7 +248,7 @@ class ApplicationImages(Phase):
         if image.type != "application":
             env = host_env(view, host)
             op = RunCommands(paths.rootfs(view.name), commands(view, image, env), env)
-            job = Job(_job_name(image), _host_commands_digest(view, host, image), op, timeout=TIMEOUT)
+            job = Job(job_name(image), host_commands_digest(view, host, image), op, timeout=TIMEOUT)
             await context.executor.run(host.name, job, reason=Reason.GUEST_FAILED)
         elif action.type is INSTALL:
             job = await self._prepare_job(context, view, host, image)
@@ -264,14 +261,14 @@ class ApplicationImages(Phase):
 
         If the host's journal shows that they have succeeded already, only the result is recorded.
         """
-        step = _job_name(image)
+        step = job_name(image)
         before = view.state.guests.get(image.name)
         configs = configs_digest(view, image)
 
         def result(exit_code: int) -> GuestRecord:
             return GuestRecord(application_digest(view, image), exit_code, host.name, context.clock.now(), configs)
 
-        has_run = host.done(step, _job_digest(view, image)) and not before_restore(host, step)
+        has_run = host.done(step, job_digest(view, image)) and not before_restore(host, step)
         had_other_configs = before is not None and before.configs not in ("", configs)
         if not has_run or had_other_configs or _pod_network_needs_repair(view, image):
             job = await self._prepare_job(context, view, host, image)
@@ -303,8 +300,8 @@ class ApplicationImages(Phase):
     @staticmethod
     async def _prepare_job(context: Context, view: ClusterView, host: HostView, image: ImageInfo) -> Job:
         """Send an application's parts to the host, and return the job that runs its commands."""
-        step = _job_name(image)
-        identity = _job_digest(view, image)
+        step = job_name(image)
+        identity = job_digest(view, image)
         env = application_env(view, host, image)
         files = application_files(view, host, image)
         parts = tuple(part.digest for part in image.parts)
@@ -353,7 +350,7 @@ def _has_successful_record(view: ClusterView, image: ImageInfo) -> bool:
     record = view.state.guests.get(image.name)
     if record is None or record.rc != 0:
         return False
-    return record.digest in _digests_of_all_architectures(view, image)
+    return record.digest in digests_of_all_architectures(view, image)
 
 
 def _commands_succeeded(view: ClusterView, image: ImageInfo) -> bool:
@@ -391,7 +388,7 @@ def _is_tool(view: ClusterView, image: ImageInfo) -> bool:
     """Return True for an application whose commands only install programs on the host that runs them."""
     if image.type != "application" or is_add_on(view.spec, image):
         return False
-    return installs_tool(image, _raw_commands(view, image))
+    return installs_tool(image, raw_commands(view, image))
 
 
 def _refuse_sealos_calls(view: ClusterView, image: ImageInfo) -> None:
@@ -403,7 +400,7 @@ def _refuse_sealos_calls(view: ClusterView, image: ImageInfo) -> None:
     overridden = {str(config.path) for config in configs if config.strategy is ConfigStrategy.OVERRIDE}
     files = {path.removesuffix(".tmpl"): text for path, text in (*image.small_files.items(), *image.templates.items())}
     original_files = {path: text for path, text in files.items() if path not in overridden}
-    call = find_sealos_call(_raw_commands(view, image), original_files)
+    call = find_sealos_call(raw_commands(view, image), original_files)
     if call is None:
         return
     remedy = "replace the script in spec.configs, or the commands in the image's args"
@@ -414,14 +411,14 @@ def _refuse_sealos_calls(view: ClusterView, image: ImageInfo) -> None:
     )
 
 
-# --- where it runs -------------------------------------------------------------------------------------------------
+# --- where and when it runs ------------------------------------------------------------------------------------------
 def _commands_runner(view: ClusterView, image: ImageInfo) -> HostView | None:
     """Return the host for an application's commands.
 
     That is the host where they run now, else one where they already ran (if the record was lost), else the leader.
     """
-    step = _job_name(image)
-    identity = _job_digest(view, image)
+    step = job_name(image)
+    identity = job_digest(view, image)
     for host in view.joined_control_plane:
         if ApplicationImages.key(host.name, RUN, image.name) in view.running_keys or running_job(host, step):
             return host
@@ -444,22 +441,6 @@ def _add_on_runner(view: ClusterView, image: ImageInfo) -> HostView | None:
     return view.leader
 
 
-# --- what it waits for ---------------------------------------------------------------------------------------------
-def _wait_for_unreachable_runner(view: ClusterView, image: ImageInfo) -> Wait | None:
-    """Return the wait for an unreachable host on which the commands may still run.
-
-    They must not run on another host at the same time.
-    """
-    record = view.state.guests.get(image.name)
-    if record is None or record.rc != STARTED:
-        return None
-    host = view.hosts.get(record.host)
-    if host is None or host.facts is not None or host.unreachable_for >= EXPIRY:
-        return None
-    text = f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there"
-    return waits.for_time(text, host.name)
-
-
 def _wait_for_installation(view: ClusterView, image: ImageInfo) -> Wait | None:
     """Return the wait for an action or a job that still installs the add-on."""
     wait = waits.for_time("its installation to end")
@@ -468,161 +449,3 @@ def _wait_for_installation(view: ClusterView, image: ImageInfo) -> Wait | None:
     if any(running_job(host, add_on_job(image.name)) for host in view.joined_control_plane):
         return wait
     return None
-
-
-def _wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
-    """Return what an application waits for in the cluster: the control plane, joining hosts, or the registry."""
-    if not view.initialized or view.leader is None:
-        return REACHABLE_API_SERVER
-    if view.updates.outdated_control_plane:
-        return waits.update(view.updates.outdated_control_plane)
-    if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
-        return waits.for_step(f"Kubernetes {view.destination}", "rollout")
-    if joins := _wait_for_joins(view, image, view.leader):
-        return joins
-    filled_registry = waits.for_step("the registry to hold the images", "distribute-registry")
-    registry = view.registry
-    if registry is None:
-        return filled_registry
-    if not tree_ready(view, registry) and not view.failing(registry):
-        return filled_registry
-    return None
-
-
-def _wait_for_joins(view: ClusterView, image: ImageInfo, leader: HostView) -> Wait | None:
-    """Return the wait for hosts that are joining. What the pod network needs goes ahead as soon as Services work."""
-    is_for_network = _needed_for_network(view, image)
-    if is_for_network and _services_work(view, leader):
-        return None
-    awaited = _awaited_hosts(view, _joining_hosts(view))
-    if not awaited:
-        return None
-    return KUBE_PROXY_START if is_for_network else waits.join(awaited[0])
-
-
-def _wait_for_earlier_add_on(view: ClusterView, image: ImageInfo) -> Wait | None:
-    """Return the wait for an earlier add-on that is starting, because this one may need its webhooks.
-
-    Built-in add-ons need no other, and nothing starts without the pod network.
-    """
-    if add_on_name(image.ref) or _needed_for_network(view, image):
-        return None
-    for other in _images_before(image, view.applications):
-        if is_add_on(view.spec, other) and judge_add_on(view, other).state is AddOnState.STARTING:
-            return waits.for_time(f"the add-on {other.name} to start")
-    return None
-
-
-def _images_before(image: ImageInfo, images: Iterable[ImageInfo]) -> Iterable[ImageInfo]:
-    """Return those of the images that come before the one with this image's name."""
-    return takewhile(lambda other: other.name != image.name, images)
-
-
-def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True for the pod network, and for the images before it in the list, such as Helm."""
-    this_and_later = view.any_images[view.any_images.index(image) :]
-    return any(view.is_pod_network(other) for other in this_and_later)
-
-
-def _services_work(view: ClusterView, leader: HostView) -> bool:
-    """Return True if kube-proxy runs on the leader. A cluster without kube-proxy waits for its second host instead.
-
-    CoreDNS starts once the pod network works. If it cannot reach the API's Service address then, it hangs for 30
-    seconds.
-    """
-    if leader.facts is not None and KUBE_PROXY_PORT in leader.facts.listening:
-        return True
-    return sum(view.joined(host) for host in view.desired) > 1
-
-
-def _joining_hosts(view: ClusterView) -> list[HostView]:
-    """Return the hosts that will join without help.
-
-    Failing hosts are left out, and so are unclaimed ones that preflight excludes until somebody repairs them.
-    """
-    waiting = [host for host in view.desired if not view.joined(host) and not view.failing(host)]
-    if all(ours(view, host) for host in waiting):
-        return waiting
-    checks = preflight(view)
-    blocked = {check.host for check in checks if check.blocks and check.scope != CLUSTER}
-    excluded = blocked - being_prepared(view, checks)
-    return [host for host in waiting if ours(view, host) or host.name not in excluded]
-
-
-def _awaited_hosts(view: ClusterView, joining: list[HostView]) -> list[HostView]:
-    """Return those of the joining hosts that applications wait for.
-
-    They always wait for control-plane hosts, because some count their Nodes only once, as kube-ovn does. They wait for
-    all workers until half of the new ones have joined, and then only for those that have finished their downloads.
-
-    A worker is new if it had not joined when the last of the joining hosts was claimed. An application that comes with
-    new hosts may be meant for them.
-    """
-    since_last_claim = min((_seconds_since(view, host, CLAIM_JOB) for host in joining), default=math.inf)
-    if since_last_claim == math.inf:
-        return joining
-    newly_joined_workers = sum(_seconds_since(view, host, JOIN_JOB) <= since_last_claim for host in view.workers)
-    joining_workers = sum(not host.is_control_plane for host in joining)
-    half_have_joined = newly_joined_workers >= max(1, joining_workers)
-    if not half_have_joined:
-        return joining
-    return [host for host in joining if host.is_control_plane or pulled_or_failed(view, host)]
-
-
-def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:
-    """Return the seconds since a step was done, by the host's own clock; infinity if it was not done."""
-    if host.facts is None or not host.done(step):
-        return math.inf
-    return view.clock_of(host) - host.facts.journal[step].time
-
-
-# --- commands and their digests ------------------------------------------------------------------------------------
-def _job_name(image: ImageInfo) -> str:
-    """Return the journal step in which a host runs the image's commands."""
-    return f"guest-{image.name}"
-
-
-def commands(view: ClusterView, image: ImageInfo, env: dict[str, str]) -> tuple[str, ...]:
-    """Return the image's commands with their variables expanded."""
-    return tuple(expand(command, env) for command in _raw_commands(view, image))
-
-
-def _raw_commands(view: ClusterView, image: ImageInfo) -> tuple[str, ...]:
-    """Return the image's ENTRYPOINT and CMD as they are written. The spec's `args` take the place of CMD."""
-    entry = view.spec.image(image.name)
-    if entry is None or entry.args is None:
-        return image.commands
-    return (*image.commands[: image.entrypoint], *entry.args)
-
-
-def _host_commands_digest(view: ClusterView, host: HostView, image: ImageInfo) -> str:
-    """Return the digest of the job that runs the commands of a rootfs or patch image on this host."""
-    return digest(image.digest, *commands(view, image, host_env(view, host)))
-
-
-def application_digest(view: ClusterView, image: ImageInfo) -> str:
-    """Return the digest of an application's image, its commands, and the env that the spec gives it.
-
-    If it changes, the commands run again.
-    """
-    env = {**entry_env(view, image), **view.spec.env}
-    return digest(image.digest, *_raw_commands(view, image), digest_items(env.items()))
-
-
-def _job_digest(view: ClusterView, image: ImageInfo) -> str:
-    """Return the digest of the job that runs an application's commands.
-
-    Without configs, it is the digest that earlier releases used.
-    """
-    identity = application_digest(view, image)
-    configs = configs_digest(view, image)
-    return identity if configs == NO_CONFIGS else digest(identity, configs)
-
-
-def _digests_of_all_architectures(view: ClusterView, image: ImageInfo) -> set[str]:
-    """Return the application's digest for each architecture, because its commands may have run on any of them."""
-    image_digests = [image.digest]
-    record = view.state.images.get(image.name)
-    if record is not None and record.ref == image.ref:
-        image_digests.extend(record.digests.values())
-    return {application_digest(view, replace(image, digest=known)) for known in image_digests}

@@ -15,7 +15,7 @@ from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.join import must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_JOBS, REACHABLE_API_SERVER, running_job
-from sealcluster.rules.preflight.checks import closed_ports
+from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
 JOIN = ActionType("join", "join the cluster", Stops.NOTHING)

@@ -3,40 +3,32 @@
 A host that fails is left out; the others go on. A check is a pure function of one host, or of all, and yields lines of
 the report. All checks run on every host, so that a person sees everything at once. To add a check, write the function
 and add it to `_HOST_CHECKS`.
+
+Some checks run only on hosts that no cluster has claimed, because a cluster's own files, ports and disk usage would
+fail them. Their remedies would destroy a cluster whose records are lost.
 """
 
 from __future__ import annotations
 
-import ipaddress
 import statistics
 from collections.abc import Callable, Iterable, Iterator
-from functools import lru_cache
-from itertools import chain
 
-from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
-from sealcluster.api.network import LoadBalancer, ProxyMode
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import INIT_SCRIPT
-from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
-from sealcluster.rules.firewall import opening
 from sealcluster.rules.preflight.commands import how_to_install, needed_commands
 from sealcluster.rules.preflight.disk import MIN_FREE_MIB, check_disks, kubelet_settings_of_image
 from sealcluster.rules.preflight.needs import LATER_NEEDS
+from sealcluster.rules.preflight.network import NETWORK_CHECKS
 from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, HOST, WARNING, Check
 from sealcluster.rules.preflight.system import SYSTEM_CHECKS
 
 __all__ = ["CLUSTER", "ERROR", "HOST", "MIN_FREE_MIB", "WARNING", "Check"]
 
-KUBELET_PORT = 10250
-CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
-"""The ports that a control-plane host needs besides spec.endpoint.port."""
-WORKER_PORTS = (KUBELET_PORT,)
 MIN_CPUS = {True: 2, False: 1}
 """The CPUs that a control-plane host (True) and a worker (False) need."""
 MIN_MEMORY_MIB = {True: 1700, False: 900}
@@ -47,7 +39,6 @@ MAX_BEHIND_SIGNER = 300.0 - MAX_SKEW
 Certificates are valid from five minutes before their signing.
 """
 SIGNER = "the computer that runs SealCluster"
-ETCD_PORTS = (2379, 2380)
 CGROUP_V2_SINCE = 35
 """Kubernetes minor from which kubelet refuses cgroup v1, unless its configuration has ``failCgroupV1: false``."""
 
@@ -72,11 +63,6 @@ def checks_of(view: ClusterView, host: HostView) -> list[Check]:
     return results
 
 
-def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
-    """Return every port that must be free on some host before it joins."""
-    return tuple(sorted({*CONTROL_PLANE_PORTS, *WORKER_PORTS, int(spec.endpoint.port), int(spec.registry.port)}))
-
-
 def blockers(checks: Iterable[Check], host: str) -> tuple[Check, ...]:
     """Return the failed checks that exclude this host: its own, and those of the whole cluster."""
     failed = (check for check in checks if check.blocks)
@@ -89,15 +75,6 @@ def excluded(checks: Iterable[Check], hosts: Iterable[str]) -> frozenset[str]:
     if any(check.scope == CLUSTER for check in failed):
         return frozenset(hosts)
     return frozenset(hosts) & {check.host for check in failed}
-
-
-def _is_unclaimed(facts: HostFacts) -> bool:
-    """Return True if no cluster has claimed the host.
-
-    Some checks run only on such hosts, because a cluster's own files, ports and disk usage would fail them. Their
-    remedies would destroy a cluster whose records are lost.
-    """
-    return facts.owner is None
 
 
 Observed = list[tuple[HostView, HostFacts]]
@@ -374,13 +351,13 @@ def _check_resources(view: ClusterView, host: HostView, facts: HostFacts) -> Ite
         message=f"{facts.memory_mib} MiB of memory, {memory} needed",
         remedy="give the machine more memory",
     )
-    if _is_unclaimed(facts):
+    if facts.is_unclaimed:
         yield from check_disks(view, host, facts)
 
 
 def _check_leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that no other installation has left anything on an unclaimed host."""
-    if not _is_unclaimed(facts):
+    if not facts.is_unclaimed:
         return
     shown = ", ".join(facts.leftovers[:5])
     yield Check(
@@ -394,258 +371,6 @@ def _check_leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Ite
     )
 
 
-def _check_free_ports(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the ports that an unclaimed host will listen on are free."""
-    if not _is_unclaimed(facts):
-        return
-    in_use = sorted(_ports_of_roles(view, host) & (facts.listening | facts.holders.keys()))
-    named = ", ".join(f"{port} by {facts.holders[port]}" if port in facts.holders else str(port) for port in in_use)
-    yield Check(
-        host.name,
-        "ports",
-        ok=not in_use,
-        value=" ".join(map(str, in_use)),
-        message=f"ports are in use: {named}",
-        remedy="stop or restart the processes that use them",
-    )
-
-
-def _ports_of_roles(view: ClusterView, host: HostView) -> set[int]:
-    """Return the ports on which the host will listen in its roles."""
-    ports = {*CONTROL_PLANE_PORTS, int(view.spec.endpoint.port)} if host.is_control_plane else set(WORKER_PORTS)
-    runs_registry = "registry" in host.roles or (host.is_control_plane and view.has_registry(host))
-    if runs_registry:
-        ports.add(int(view.spec.registry.port))
-    return ports
-
-
-def _check_node_address(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the host has its node address."""
-    yield Check(
-        host.name,
-        "address",
-        ok=host.node_ip in facts.addresses,
-        value=host.node_ip,
-        message=f"{host.node_ip or host.address} is not an address of the host",
-        remedy="set nodeIP to the address that the other hosts use",
-    )
-
-
-def _check_subnets(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the cluster's subnets overlap no route, address or DNS resolver of an unclaimed host."""
-    if not _is_unclaimed(facts):
-        return
-    routes = list(facts.routes)
-    if _lacks_default_route(view, facts):  # such a host needs a route for exactly the Services
-        service_subnet = str(view.spec.network.service_subnet)
-        routes = [route for route in routes if route != service_subnet]
-    routes_and_addresses = (*routes, *sorted(facts.addresses))
-    for field, subnet in view.spec.network.subnets.items():
-        clash = _first_overlap(routes_and_addresses, subnet)
-        kind = "the address" if clash in facts.addresses else "a route to"
-        yield Check(
-            host.name,
-            f"{field.lower()}-routes",
-            ok=clash is None,
-            value=clash or "",
-            message=f"the host has {kind} {clash}, which overlaps spec.network.{field} {subnet}",
-            remedy=f"choose another spec.network.{field}",
-        )
-        yield _check_resolver(view, host, facts, field, subnet)
-
-
-def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: str, subnet: str) -> Check:
-    """Check that no DNS resolver of the host is inside the subnet that this field of spec.network names."""
-    resolver = _first_overlap(facts.nameservers, str(subnet))
-    if view.initialized:  # the subnet of a running cluster cannot change, and its other hosts may work
-        level = WARNING
-        remedy = "use another resolver on the host"
-    else:
-        level = ERROR
-        remedy = f"choose another spec.network.{field}, or another resolver"
-    return Check(
-        host.name,
-        f"{field.lower()}-resolver",
-        ok=resolver is None,
-        value=resolver or "",
-        limit=f"outside {subnet}" if resolver else "",
-        level=level,
-        message=f"the host's DNS resolver {resolver} is inside spec.network.{field} {subnet}, so pods may not reach it",
-        remedy=remedy,
-    )
-
-
-def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:
-    """Return True if the host's default routes were observed, and none of them covers the Services."""
-    if facts.default_routes is None:
-        return False
-    return _first_overlap(facts.default_routes, str(view.spec.network.service_subnet)) is None
-
-
-def _check_service_route(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the host has a route to the Services.
-
-    Without one, the kernel refuses a connection before kube-proxy's rules see it. In IPVS mode, the host has the
-    addresses itself.
-    """
-    subnet = str(view.spec.network.service_subnet)
-    if not _lacks_default_route(view, facts) or subnet in facts.routes:
-        return
-    if view.spec.network.proxy_mode is ProxyMode.IPVS or _proxies_use_ipvs(view):
-        return
-    needed = any(image.labels.get(SERVICE_ROUTE) == "true" for image in view.desired_images(host))
-    yield Check(
-        host.name,
-        "service-route",
-        ok=False,
-        level=ERROR if needed else WARNING,
-        value="none",
-        limit=subnet,
-        message=f"the host has no route to the Services ({subnet}), "
-        "so pods in its network, such as the pod network's, cannot reach the API",
-        remedy=f"add a default route, or one for the Services (ip route add {subnet} dev INTERFACE), "
-        "also in the host's network configuration",
-    )
-
-
-def _check_control_plane_address(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that spec.endpoint.address is unused, and in a network of this control-plane host.
-
-    Whether another machine answers there is only observed before the cluster exists. Later, the first host to have the
-    address finds out.
-    """
-    address = str(view.spec.endpoint.address or "")
-    if not address or not host.is_control_plane:
-        return
-    # Routes are observed until the host is in the inventory. Its claim may have been interrupted after that.
-    if not _is_unclaimed(facts) or not facts.routes:
-        return
-    is_used = address in facts.addresses or any(found == address for found, _ in facts.answers | facts.refused)
-    is_in_network = _first_overlap(facts.routes, address) is not None
-    fault = "used by a machine already" if is_used else "in no network of the host"
-    yield Check(
-        host.name,
-        "control-plane-address",
-        ok=is_in_network and not is_used,
-        value=address,
-        message=f"spec.endpoint.address {address} is {fault}",
-        remedy="set it to an unused address in a network of all control-plane hosts",
-    )
-
-
-def join_ports(spec: SealClusterSpec, *, control_plane: bool) -> tuple[int, ...]:
-    """Return the ports of the serving control-plane hosts to which a host must connect in order to join."""
-    api_port = int(spec.endpoint.port)
-    return (api_port, *ETCD_PORTS) if control_plane else (api_port,)
-
-
-def member_ports(spec: SealClusterSpec, *, control_plane: bool) -> tuple[int, ...]:
-    """Return the ports of a host to which the control-plane hosts connect once it has joined."""
-    if control_plane:
-        return (KUBELET_PORT, *join_ports(spec, control_plane=True))
-    return (KUBELET_PORT,)
-
-
-def closed_ports(view: ClusterView, host: HostView) -> dict[str, list[str]]:
-    """Return the connections that failed between a host that wants to join and the serving control-plane hosts.
-
-    Each key names the host that tried to connect, and its value lists the targets as ``address:port``. The serving
-    hosts listen, so they must accept. On the joining host nothing listens yet, so it must refuse. Firewalls that we
-    are about to open do not count.
-    """
-    if host.facts is None or view.joined(host):
-        return {}
-    servers = [server for server in view.serving_control_plane if server.name in view.cluster.ready_control_plane]
-    open_addresses = {server.node_ip for server in servers if not opening(view, server)}
-    closed = {host.name: {(address, port) for address, port in host.facts.unanswered if address in open_addresses}}
-    inbound = {(host.node_ip, port) for port in member_ports(view.spec, control_plane=host.is_control_plane)}
-    if not opening(view, host):
-        for server in servers:
-            if server.facts is not None:
-                closed[server.name] = inbound & (server.facts.unanswered - server.facts.refused)
-    targets_by_source = {}
-    for source, targets in closed.items():
-        if targets:
-            targets_by_source[source] = [f"{address}:{port}" for address, port in sorted(targets)]
-    return targets_by_source
-
-
-def _check_connectivity(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that a new host and the running control plane can connect to each other."""
-    was_probed = facts.answers or facts.unanswered
-    if not was_probed or not view.initialized or view.joined(host):
-        return
-    closed = closed_ports(view, host)
-    # The image's init script may stop the host's firewall. Until then, ports that only it closes are a warning.
-    stays_closed = host.name in closed or host.done(INIT_SCRIPT)
-    yield Check(
-        host.name,
-        "reach",
-        ok=not closed,
-        value=" ".join(chain.from_iterable(closed.values())),
-        level=ERROR if stays_closed else WARNING,
-        message="; ".join(f"{source} cannot connect to {', '.join(targets)}" for source, targets in closed.items()),
-        remedy="open these ports between the hosts (firewall, security group)",
-    )
-
-
-def _check_ipvs(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the kernel has IPVS, if the spec asks for it by name or `Auto` has chosen it for kube-proxy.
-
-    A cluster has one proxy mode, so a new host must support it.
-    """
-    mode = view.spec.network.proxy_mode
-    proxy_needs_ipvs = mode is ProxyMode.IPVS or (mode is ProxyMode.AUTO and _proxies_use_ipvs(view))
-    if proxy_needs_ipvs:
-        alternative = "iptables" if view.initialized else "Auto"
-        yield _check_ipvs_for("kube-proxy", host, facts, field="spec.network.proxyMode", alternative=alternative)
-    if not host.is_control_plane and view.spec.endpoint.load_balancer is LoadBalancer.LVSCARE:
-        other_balancer = None if view.initialized else "Auto"
-        yield _check_ipvs_for("lvscare", host, facts, field="spec.endpoint.loadBalancer", alternative=other_balancer)
-
-
-def _check_ipvs_for(program: str, host: HostView, facts: HostFacts, *, field: str, alternative: str | None) -> Check:
-    """Return the line for one program that needs IPVS. `alternative` is a value of `field` that works without it."""
-    remedy = "install the kernel's module ip_vs"
-    if alternative is not None:
-        remedy += f", or set {field}: {alternative}"
-    return Check(
-        host.name,
-        f"ipvs-{program}",
-        ok=facts.ipvs,
-        value="" if facts.ipvs else "no module ip_vs",
-        message=f"the kernel has no IPVS, which {program} needs ({field})",
-        remedy=remedy,
-    )
-
-
-def _proxies_use_ipvs(view: ClusterView) -> bool:
-    """Return True if kube-proxy runs in IPVS mode. Only then do hosts have the address of the Service `kubernetes`."""
-    address = _first_address(str(view.spec.network.service_subnet))
-    return any(h.facts is not None and address in h.facts.addresses for h in view.serving_control_plane)
-
-
-@lru_cache(16)
-def _first_address(subnet: str) -> str:
-    """Return the first usable address of the subnet."""
-    return str(ipaddress.ip_network(subnet)[1])
-
-
-def _first_overlap(networks: Iterable[str], subnet: str) -> str | None:
-    """Return the first of these networks or addresses that overlaps the subnet, or None."""
-    for network in networks:
-        if _overlaps(network, subnet):
-            return network
-    return None
-
-
-@lru_cache(1024)
-def _overlaps(network: str, subnet: str) -> bool:
-    """Return True if the two share an address. It is cached, because most hosts of a cluster have the same routes."""
-    same_family = (":" in network) == (":" in subnet)
-    return same_family and ipaddress.ip_network(network, strict=False).overlaps(ipaddress.ip_network(subnet))
-
-
 _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]], ...] = (
     _check_owner,
     _check_same_machine,
@@ -656,12 +381,6 @@ _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]
     check_cgroups,
     _check_resources,
     _check_leftovers,
-    _check_free_ports,
-    _check_node_address,
-    _check_subnets,
-    _check_service_route,
-    _check_control_plane_address,
-    _check_connectivity,
-    _check_ipvs,
+    *NETWORK_CHECKS,
     *LATER_NEEDS,
 )

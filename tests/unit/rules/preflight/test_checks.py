@@ -8,7 +8,8 @@ from sealcluster.core.facts import Disk, Owner
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.phases.preflight import Preflight
-from sealcluster.rules.preflight.checks import CLUSTER, blockers, closed_ports, excluded, preflight
+from sealcluster.rules.preflight.checks import CLUSTER, blockers, excluded, preflight
+from sealcluster.rules.preflight.network import closed_ports
 from unit.core.views import CLUSTER_ID, facts, host, journal, running_view, spec, view
 
 SPEC = spec(1, 1)

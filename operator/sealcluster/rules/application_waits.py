@@ -1,0 +1,155 @@
+"""What an application or an add-on waits for before it is installed."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from itertools import takewhile
+
+from sealcluster.api import AddOnState
+from sealcluster.api.built_in import add_on_name
+from sealcluster.core.host_view import HostView
+from sealcluster.core.images import ImageInfo
+from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB
+from sealcluster.core.observed_cluster import is_add_on
+from sealcluster.core.state import STARTED
+from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.rules import waits
+from sealcluster.rules.add_ons import judge_add_on
+from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.host_removal import ours
+from sealcluster.rules.names import REACHABLE_API_SERVER
+from sealcluster.rules.preflight.checks import CLUSTER, preflight
+from sealcluster.rules.preflight.packages import being_prepared
+from sealcluster.rules.pull_container_images import pulled_or_failed
+
+KUBE_PROXY_START = waits.for_health("kube-proxy to start")
+"""What the pod network waits for."""
+KUBE_PROXY_PORT = 10256
+"""Port of kube-proxy's health check."""
+TIMEOUT = 1800.0
+"""Seconds after which the commands of an image are ended."""
+EXPIRY = TIMEOUT + 60.0
+"""Seconds after which the commands must have ended on a host that does not answer."""
+
+
+def wait_for_unreachable_runner(view: ClusterView, image: ImageInfo) -> Wait | None:
+    """Return the wait for an unreachable host on which the commands may still run.
+
+    They must not run on another host at the same time.
+    """
+    record = view.state.guests.get(image.name)
+    if record is None or record.rc != STARTED:
+        return None
+    host = view.hosts.get(record.host)
+    if host is None or host.facts is not None or host.unreachable_for >= EXPIRY:
+        return None
+    text = f"{host.name} to answer, for at most {EXPIRY / 60:.0f} minutes: the commands may still run there"
+    return waits.for_time(text, host.name)
+
+
+def wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
+    """Return what an application waits for in the cluster: the control plane, joining hosts, or the registry."""
+    if not view.initialized or view.leader is None:
+        return REACHABLE_API_SERVER
+    if view.updates.outdated_control_plane:
+        return waits.update(view.updates.outdated_control_plane)
+    if view.destination:  # the control plane stops at an earlier version until all kubelets have followed
+        return waits.for_step(f"Kubernetes {view.destination}", "rollout")
+    if joins := _wait_for_joins(view, image, view.leader):
+        return joins
+    filled_registry = waits.for_step("the registry to hold the images", "distribute-registry")
+    registry = view.registry
+    if registry is None:
+        return filled_registry
+    if not tree_ready(view, registry) and not view.failing(registry):
+        return filled_registry
+    return None
+
+
+def _wait_for_joins(view: ClusterView, image: ImageInfo, leader: HostView) -> Wait | None:
+    """Return the wait for hosts that are joining. What the pod network needs goes ahead as soon as Services work."""
+    is_for_network = _needed_for_network(view, image)
+    if is_for_network and _services_work(view, leader):
+        return None
+    awaited = _awaited_hosts(view, _joining_hosts(view))
+    if not awaited:
+        return None
+    return KUBE_PROXY_START if is_for_network else waits.join(awaited[0])
+
+
+def wait_for_earlier_add_on(view: ClusterView, image: ImageInfo) -> Wait | None:
+    """Return the wait for an earlier add-on that is starting, because this one may need its webhooks.
+
+    Built-in add-ons need no other, and nothing starts without the pod network.
+    """
+    if add_on_name(image.ref) or _needed_for_network(view, image):
+        return None
+    for other in images_before(image, view.applications):
+        if is_add_on(view.spec, other) and judge_add_on(view, other).state is AddOnState.STARTING:
+            return waits.for_time(f"the add-on {other.name} to start")
+    return None
+
+
+def images_before(image: ImageInfo, images: Iterable[ImageInfo]) -> Iterable[ImageInfo]:
+    """Return those of the images that come before the one with this image's name."""
+    return takewhile(lambda other: other.name != image.name, images)
+
+
+def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True for the pod network, and for the images before it in the list, such as Helm."""
+    this_and_later = view.any_images[view.any_images.index(image) :]
+    return any(view.is_pod_network(other) for other in this_and_later)
+
+
+def _services_work(view: ClusterView, leader: HostView) -> bool:
+    """Return True if kube-proxy runs on the leader. A cluster without kube-proxy waits for its second host instead.
+
+    CoreDNS starts once the pod network works. If it cannot reach the API's Service address then, it hangs for 30
+    seconds.
+    """
+    if leader.facts is not None and KUBE_PROXY_PORT in leader.facts.listening:
+        return True
+    return sum(view.joined(host) for host in view.desired) > 1
+
+
+def _joining_hosts(view: ClusterView) -> list[HostView]:
+    """Return the hosts that will join without help.
+
+    Failing hosts are left out, and so are unclaimed ones that preflight excludes until somebody repairs them.
+    """
+    waiting = [host for host in view.desired if not view.joined(host) and not view.failing(host)]
+    if all(ours(view, host) for host in waiting):
+        return waiting
+    checks = preflight(view)
+    blocked = {check.host for check in checks if check.blocks and check.scope != CLUSTER}
+    excluded = blocked - being_prepared(view, checks)
+    return [host for host in waiting if ours(view, host) or host.name not in excluded]
+
+
+def _awaited_hosts(view: ClusterView, joining: list[HostView]) -> list[HostView]:
+    """Return those of the joining hosts that applications wait for.
+
+    They always wait for control-plane hosts, because some count their Nodes only once, as kube-ovn does. They wait for
+    all workers until half of the new ones have joined, and then only for those that have finished their downloads.
+
+    A worker is new if it had not joined when the last of the joining hosts was claimed. An application that comes with
+    new hosts may be meant for them.
+    """
+    since_last_claim = min((_seconds_since(view, host, CLAIM_JOB) for host in joining), default=math.inf)
+    if since_last_claim == math.inf:
+        return joining
+    newly_joined_workers = sum(_seconds_since(view, host, JOIN_JOB) <= since_last_claim for host in view.workers)
+    joining_workers = sum(not host.is_control_plane for host in joining)
+    half_have_joined = newly_joined_workers >= max(1, joining_workers)
+    if not half_have_joined:
+        return joining
+    return [host for host in joining if host.is_control_plane or pulled_or_failed(view, host)]
+
+
+def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:
+    """Return the seconds since a step was done, by the host's own clock; infinity if it was not done."""
+    if host.facts is None or not host.done(step):
+        return math.inf
+    return view.clock_of(host) - host.facts.journal[step].time
