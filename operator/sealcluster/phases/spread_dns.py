@@ -7,14 +7,16 @@ as it is, and one pod is evicted.
 
 from __future__ import annotations
 
-from sealcluster.core.facts import NodeFacts
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import for_health
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
 MOVE = ActionType("move", "move a pod of CoreDNS to another host", Stops.PODS)
+NOT_READY_TAINT = "node.kubernetes.io/not-ready"
+"""The taint of a new Node. Kubernetes removes it some seconds after the Node is Ready."""
 TOLERATED = (*CONTROL_PLANE_TAINTS, "CriticalAddonsOnly")
 """Taints that do not keep CoreDNS away."""
 
@@ -38,25 +40,35 @@ class SpreadDns(Phase):
         node = view.cluster.nodes.get(crowded.node)
         if node is None or node.unschedulable:  # a Node that is being drained loses them anyway
             return PhasePlan()
-        if _count_other_nodes(view, crowded.node) <= crowded.tried_with:
+        usable, soon_usable = _other_nodes(view, crowded.node)
+        if len(usable) + len(soon_usable) <= crowded.tried_with:
             return PhasePlan()
-        return PhasePlan((Action(self.name, MOVE, why=f"all of them run on {node.name}"),))
+        wait = None
+        if len(usable) <= crowded.tried_with:
+            # Without the wait, the command line would end in these seconds, and nobody would move the pod later.
+            wait = for_health(f"Kubernetes to remove the taint {NOT_READY_TAINT} from {soon_usable[0]}", soon_usable[0])
+        return PhasePlan((Action(self.name, MOVE, why=f"all of them run on {node.name}", waiting_for=wait),))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Evict one of the pods, so that the scheduler places it on another Node."""
         crowded = view.cluster.crowded_dns
         assert crowded is not None
-        await context.executor.workload.move_dns_pod(crowded, _count_other_nodes(view, crowded.node))
+        usable, _ = _other_nodes(view, crowded.node)
+        await context.executor.workload.move_dns_pod(crowded, len(usable))
 
 
-def _count_other_nodes(view: ClusterView, crowded: str) -> int:
-    """Return the number of Nodes, besides the crowded one, that could run a pod of CoreDNS."""
-    others = (host for host in view.desired if host.name != crowded and not host.maintenance)
-    return sum(_can_run_dns(view.node(host)) for host in others)
-
-
-def _can_run_dns(node: NodeFacts | None) -> bool:
-    """Return whether the Node exists, and the scheduler could place a pod of CoreDNS there."""
-    if node is None or not node.ready or node.unschedulable:
-        return False
-    return all(key in TOLERATED for key, _, _ in node.taints)
+def _other_nodes(view: ClusterView, crowded: str) -> tuple[list[str], list[str]]:
+    """Return the other Nodes that could run a pod of CoreDNS now, and those that only the taint of a new Node keeps from it."""
+    usable, soon_usable = [], []
+    for host in view.desired:
+        node = view.node(host)
+        if host.name == crowded or host.maintenance or node is None:
+            continue
+        if not node.ready or node.unschedulable:
+            continue
+        obstacles = {key for key, _, _ in node.taints if key not in TOLERATED}
+        if not obstacles:
+            usable.append(host.name)
+        elif obstacles == {NOT_READY_TAINT}:
+            soon_usable.append(host.name)
+    return usable, soon_usable

@@ -13,6 +13,7 @@ from sealcluster.core.ops import FetchParts
 from sealcluster.core.state import StateRecord
 from sim.simulate import cluster, simulate
 from simulator.model import content_ops, etc_hosts
+from simulator.model.kube import ModelKube
 from simulator.specs import upgraded
 
 HOSTS = ("m1", "m2", "m3", "w1")
@@ -115,6 +116,28 @@ def test_a_cluster_of_an_earlier_release_is_left_alone_until_hosts_get_the_role(
         assert sent == set()
 
     simulate(cluster(*HOSTS[:3], roles=dict.fromkeys(named, BOTH)), scenario)
+
+
+def test_a_run_does_not_end_while_a_new_node_that_is_ready_still_keeps_coredns_away(monkeypatch):
+    add_node = ModelKube.add_node
+
+    def add_tainted(kube, name, machine, *, taints, **others):
+        return add_node(kube, name, machine, taints=(*taints, ("node.kubernetes.io/not-ready", "", "NoExecute")), **others)
+
+    async def scenario(sim):
+        await sim.settled()
+        monkeypatch.setattr(ModelKube, "add_node", add_tainted)
+        sim.submit(cluster("m1", "w1"))
+        await sim.until(lambda r: (node := r.view.cluster.nodes.get("w1")) is not None and node.ready, 900)
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(sim.settled(), 120)
+        assert sim.kube.dns_evictions == 0
+
+        sim.kube.nodes["w1"].taints = ()
+        await asyncio.wait_for(sim.settled(), 20)
+        assert len(set(sim.kube.dns_nodes)) == 2
+
+    simulate(cluster("m1"), scenario)
 
 
 def test_coredns_is_evicted_only_where_that_can_help():
