@@ -18,8 +18,8 @@ def probe_lines(query: NetworkQuery | None) -> list[str]:
     if query.service:
         lines.append(f"service {query.service}")
     if query.dns:
-        escaped = "".join(f"\\x{byte:02x}" for byte in _dns_question(query.dns_name))
-        lines.append(f"dns {query.dns} {escaped}")
+        numbers = " ".join(str(byte) for byte in _dns_question(query.dns_name))
+        lines.append(f"dns {query.dns} {numbers}")
     return lines
 
 

@@ -45,13 +45,15 @@ probe_service() {
 	if tcp_answers "$1" 443 '^open$' || tcp_answers "$1" 443 '^open$'; then echo answered; else echo silent; fi
 }
 
-# probe_dns <address> <query as escapes of printf>. dd makes one datagram of it: printf would end one at each byte that is a line feed.
+# probe_dns <address> <bytes of the query as decimal numbers>
 probe_dns() {
 	outcome=silent
+	# awk sends the query as one datagram. bash's printf and the Rust coreutils would end one at each byte that is a line feed.
+	send='BEGIN { for (i = 1; i <= split(query, bytes); i++) printf "%c", bytes[i] + 0 }'
 	for _ in 1 2 3; do
 		# shellcheck disable=SC2016 # bash expands them, not this shell
-		header=$(bash -c 'exec 3<>"/dev/udp/$0/53" && printf "$1" | dd bs=512 iflag=fullblock >&3 && timeout 1.2 dd bs=512 count=1 <&3' \
-			"$1" "$2" 2>/dev/null | od -A n -t u1 -N 8)
+		header=$(LC_ALL=C bash -c 'exec 3<>"/dev/udp/$0/53" && awk -v query="$1" "$2" >&3 && timeout 1.2 dd bs=512 count=1 <&3' \
+			"$1" "$2" "$send" 2>/dev/null | od -A n -t u1 -N 8)
 		# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
 		case $(printf '%s\n' "$header" | awk 'NF == 8 { print ($4 % 16 == 0 && $7 + $8 > 0) }') in
 		1) outcome=answered && break ;;
