@@ -56,11 +56,13 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
 
 
 def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float) -> HostFacts:
-    """Parse the script's output. Raises ValueError if it is incomplete."""
+    """Parse the script's output. Raises ValueError if it is incomplete, or if a shutdown has made it unreliable."""
     blocks = sections(output, nonce)
     if not blocks or blocks[-1][0] != "end":
         raise ValueError("the output is incomplete")
     raw: dict[str, bytes] = dict(reversed(blocks))
+    if "stopping" in raw:
+        raise ValueError("the host is shutting down")
     texts = {title: text(content) for title, content in raw.items()}
 
     def lines(title: str) -> list[str]:

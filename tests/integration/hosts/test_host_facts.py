@@ -90,6 +90,13 @@ async def test_a_program_can_block_the_shutdown(m1, locks, blocked):
     assert (await m1.port().facts(FactsQuery(reboot=True))).shutdown_blocked is blocked
 
 
+async def test_a_host_that_shuts_down_without_its_var_is_not_taken_for_an_unclaimed_one(m1):
+    m1.free()
+    m1.box.tool("systemctl", "#!/bin/sh\necho stopping\nexit 1\n")
+    with pytest.raises(TransientError, match="the host is shutting down"):
+        await m1.port().facts(FactsQuery())
+
+
 async def test_looking_changes_nothing(m1):
     before = everything_below(m1.box.root)
     await m1.port().facts(ALL)

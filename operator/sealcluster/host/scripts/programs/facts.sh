@@ -352,5 +352,10 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		[ -e "$f" ] && printf '%s\n' "${f#"$R"}"
 	done
 fi
+
+# A host that shuts down unmounts /var while a connection may still be open, and then looks as if nobody had claimed it.
+if [ ! -e "$S/owner" ] && [ -d "$R/run/systemd/system" ] && [ "$(systemctl is-system-running 2>/dev/null)" = stopping ]; then
+	section stopping
+fi
 section end
 exit 0
