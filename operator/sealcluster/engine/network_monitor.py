@@ -369,8 +369,14 @@ class NetworkMonitor:
         """Return the verdict on all that is known."""
         if self._verdict is None:
             self._verdict = self._judge()
-            self._established = self._established or self._verdict.works
+            if self._verdict.works and not self._waits_for_dns:
+                self._established = True
         return self._verdict
+
+    @property
+    def _waits_for_dns(self) -> bool:
+        """True while the cluster has a Service for DNS, but no pod that a probe could ask."""
+        return self._objects is not None and bool(self._objects.dns_address) and not self._dns_address
 
     def _judge(self) -> NetworkVerdict:
         """Gather the evidence that still holds, and return the verdict on it."""

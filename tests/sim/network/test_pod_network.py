@@ -140,6 +140,22 @@ def test_lost_probes_a_host_firewall_a_reboot_a_maintenance_and_an_upgrade_are_n
     simulate(cluster(*FOUR, images=images()), scenario)
 
 
+def test_dns_that_starts_after_all_else_works_must_answer_before_the_cluster_is_ready():
+    async def scenario(sim):
+        was_ready = []
+        sim.each.append(lambda report: was_ready.append(report.ready))
+        pods(sim).dns_starting = pods(sim).dns_wrong = True
+        await sim.until(lambda report: condition(report).message.startswith("DNS cannot be probed"), 900)
+        await asyncio.sleep(30)
+        pods(sim).dns_starting = False
+        assert (await alarm(sim, 300)).startswith("cluster DNS does not know the Service kubernetes on ")
+        assert not any(was_ready)
+        pods(sim).dns_wrong = False
+        await sim.settled(90)
+
+    simulate(cluster("m1", "w1", images=images()), scenario)
+
+
 def test_of_another_network_only_what_is_proven_counts():
     async def scenario(sim):
         await sim.settled()

@@ -52,6 +52,10 @@ class PodNetwork:
     """Machines whose kube-proxy runs but has written no rules."""
     dns_policy: bool = False
     """True if a NetworkPolicy keeps everything but pods from cluster DNS."""
+    dns_starting: bool = False
+    """True while no pod of cluster DNS is ready, although Nodes are."""
+    dns_wrong: bool = False
+    """True if cluster DNS answers, but knows no Service."""
     lost_probes: int = 0
     """Number of the next probes that are lost as a whole."""
 
@@ -134,7 +138,7 @@ class PodNetwork:
             outcomes[query.service] = Outcome.ANSWERED
         allowed = (node for node in self.dns_nodes(kube) if node is own or not self.dns_policy)
         if query.dns and has_rules and any(self.connects(own, node, now) for node in allowed):
-            outcomes[query.dns] = Outcome.ANSWERED
+            outcomes[query.dns] = Outcome.WRONG if self.dns_wrong else Outcome.ANSWERED
         return outcomes
 
     def _probe_pod(self, own: ModelNode, kube: ModelKube, address: str, now: float) -> Outcome:

@@ -51,7 +51,7 @@ class ModelWorkload:
             return ClusterFacts(error="no control-plane host answered")
         self._model.control_planes.sync_nodes(kube, self._model.now())
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
-        dns = any(node.ready for node in kube.nodes.values())
+        dns = any(node.ready for node in kube.nodes.values()) and not self._model.control_planes.pod_network.dns_starting
         return ClusterFacts(
             crowded_dns=_crowded_dns(kube),
             reachable=True,
