@@ -306,11 +306,6 @@ class HostFacts:
         job = self.jobs.get(step)
         return max(last.attempt if last else 0, job.attempt if job else 0)
 
-    @property
-    def is_unclaimed(self) -> bool:
-        """True if no cluster has claimed the host."""
-        return self.owner is None
-
 
 @dataclass(frozen=True, slots=True)
 class NodeFacts:

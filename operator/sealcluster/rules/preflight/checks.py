@@ -351,13 +351,13 @@ def _check_resources(view: ClusterView, host: HostView, facts: HostFacts) -> Ite
         message=f"{facts.memory_mib} MiB of memory, {memory} needed",
         remedy="give the machine more memory",
     )
-    if facts.is_unclaimed:
+    if not host.claimed:
         yield from check_disks(view, host, facts)
 
 
 def _check_leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that no other installation has left anything on an unclaimed host."""
-    if not facts.is_unclaimed:
+    if host.claimed:
         return
     shown = ", ".join(facts.leftovers[:5])
     yield Check(

@@ -31,7 +31,7 @@ def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
 
 def _check_free_ports(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that the ports that an unclaimed host will listen on are free."""
-    if not facts.is_unclaimed:
+    if host.claimed:
         return
     in_use = sorted(_ports_of_roles(view, host) & (facts.listening | facts.holders.keys()))
     named = ", ".join(f"{port} by {facts.holders[port]}" if port in facts.holders else str(port) for port in in_use)
@@ -68,7 +68,7 @@ def _check_node_address(view: ClusterView, host: HostView, facts: HostFacts) -> 
 
 def _check_subnets(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that the cluster's subnets overlap no route, address or DNS resolver of an unclaimed host."""
-    if not facts.is_unclaimed:
+    if host.claimed:
         return
     routes = list(facts.routes)
     if _lacks_default_route(view, facts):  # such a host needs a route for exactly the Services
@@ -153,7 +153,7 @@ def _check_control_plane_address(view: ClusterView, host: HostView, facts: HostF
     if not address or not host.is_control_plane:
         return
     # Routes are observed until the host is in the inventory. Its claim may have been interrupted after that.
-    if not facts.is_unclaimed or not facts.routes:
+    if host.claimed or not facts.routes:
         return
     is_used = address in facts.addresses or any(found == address for found, _ in facts.answers | facts.refused)
     is_in_network = _first_overlap(facts.routes, address) is not None
