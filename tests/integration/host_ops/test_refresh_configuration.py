@@ -8,7 +8,7 @@ from sealcluster.core.ops import RefreshConfiguration
 from sshkit.ops import ROOT, done
 
 KUBECTL = """#!/bin/sh
-shift 4
+shift 6
 case $* in
 'get configmap cluster-info'*) echo '    certificate-authority-data: former' ;;
 'get configmap kubeadm-config'*) printf '    kind: ClusterConfiguration\\n    kubernetesVersion: v1.33.4\\n' ;;
