@@ -1,10 +1,11 @@
-"""A cluster that the command line made is handed to an operator: nothing on its machines changes, and the operator can work with it."""
+"""A cluster that the command line made is handed to an operator: its hosts only lose their safeguards, and the operator can work with it."""
 
 import json
 
 import pytest
 
 from labkit.product import journal, wait_for
+from sealcluster.core.paths import RECORDS_COPY, SNAPSHOT_TIMER
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
@@ -13,6 +14,11 @@ def on_machine(site, host):
     """Every job that its journal knows, and the fencing number that it has seen."""
     machine = site.lab.machines[host]
     return journal(machine), machine.exec("cat /var/lib/sealcluster/fence").stdout
+
+
+def safeguards(machine):
+    """Those of the timer and the copy of the records that the machine has."""
+    return machine.exec(f"ls /etc/systemd/system/{SNAPSHOT_TIMER} {RECORDS_COPY}", check=False).stdout.split()
 
 
 def test_a_cluster_of_the_command_line_becomes_the_operators(managed):
@@ -28,12 +34,19 @@ def test_a_cluster_of_the_command_line_becomes_the_operators(managed):
     site.cli("pivot", name, *plane, *state, "--dry-run")
     assert here.plane.kubectl("get", "sealcluster", "-o", "name").stdout == ""
     site.cli("pivot", name, *plane, *state)
+    assert {host: on_machine(site, host) for host in before} == before
+    first = site.lab.machines["m1"]
+    earlier = len(journal(first))
+    assert len(safeguards(first)) == 2
 
     here.operator.start()
     seen = here.ready(name, seconds=300)
     assert seen["status"]["nodes"]["ready"] == 2
-    assert "plan" not in seen["status"]
-    assert {host: on_machine(site, host) for host in before} == before
+    # The operator takes the snapshots from now on. Like every first change, that one comes with its fencing number.
+    wait_for("the removal of the safeguards", lambda: not safeguards(first), 60)
+    wait_for("an empty plan", lambda: "plan" not in here.get(name)["status"], 60)
+    assert {job for _, job in journal(first)[earlier:]} == {"fence", "safeguards"}
+    assert on_machine(site, "m2") == before["m2"]
     assert here.cluster(name).ready_nodes() == {"m1", "m2"}
 
     refused = site.cli("retry", name, *state, check=False)

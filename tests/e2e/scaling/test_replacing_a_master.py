@@ -32,6 +32,7 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     trio = here.site.document(["m1", "m2", "m3"])
     here.apply(trio)
     here.ready()
+    hosts_file = machines["m1"].exec("cat /etc/hosts").stdout
 
     # a removal that would lose the quorum is refused with its numbers, and the edit can be taken back
     fault.power_off(lab, machines["m2"])
@@ -44,6 +45,7 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     # /etc/hosts lists the copies of the registry, and a host that is about to leave is none of them.
     jobs = {job for _, job in journal(machines["m1"])[len(before) :]}
     assert jobs <= {"hosts"}, "its row went and came back: nothing else was done to it"
+    assert machines["m1"].exec("cat /etc/hosts").stdout == hosts_file
 
     # the first master dies
     lost = machines["m1"]

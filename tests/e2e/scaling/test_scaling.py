@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.cleanliness import assert_clean, picture
-from labkit.product import commands, wait_for
+from labkit.product import commands, journal, wait_for
 from labkit.traffic import ApiClient, ServiceClient
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -12,6 +12,10 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 def received(machine):
     """Bytes that came in over the machine's link."""
     return int(machine.exec("cat /sys/class/net/eth0/statistics/rx_bytes").stdout)
+
+
+def registry_addresses(machine):
+    return machine.exec("awk '$2 == \"sealos.hub\" { print $1 }' /etc/hosts").stdout.decode().split()
 
 
 def hello_url(cluster):
@@ -40,10 +44,12 @@ def test_workers_and_masters_come_and_go_under_load(managed, tmp_path):
         for name, bytes_before in came.items():
             assert received(machines[name]) - bytes_before < 20_000_000, f"nothing was sent to {name}"
 
-        came = received(machines["m1"])
+        came, earlier = received(machines["m1"]), len(journal(machines["m1"]))
         here.apply(here.site.document(["m1", "m2", "m3"], ["m4", "m5", "m6", "m7"]))
         here.ready()
-        assert commands(machines["m1"]) == counted["m1"], "masters that join change nothing on the first one"
+        jobs = {job for _, job in journal(machines["m1"])[earlier:]}
+        assert jobs == {"hosts"}, "the first master only learns where the new copies of the registry are"
+        assert registry_addresses(machines["m1"]) == [machines[name].address for name in ("m1", "m2", "m3")]
         assert received(machines["m1"]) - came < 60_000_000, "nothing was sent to the first master"
         assert sorted(m["name"] for m in cluster.etcd_members(here.site, "m1")) == ["m1", "m2", "m3"]
         masters[:] = [machines[name].address for name in ("m1", "m2", "m3")]
