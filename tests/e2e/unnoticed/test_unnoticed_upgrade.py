@@ -25,8 +25,9 @@ def images(version):
 
 
 def created(managed, versions, control_plane=CONTROL_PLANE, workers=WORKERS):
-    first = MachineSpec("m1", disk_gib=12)  # its registry has the container images of all versions
-    here = managed(first, len(control_plane) + len(workers) - 1, images=(*(f"kubernetes:{v}" for v in versions), *OTHERS))
+    # Their copies of the registry have the container images of all versions.
+    large = [MachineSpec(name, disk_gib=12) for name in control_plane]
+    here = managed(*large, len(workers), images=(*(f"kubernetes:{v}" for v in versions), *OTHERS))
     here.apply(here.site.document(control_plane, workers, images=images(versions[0])))
     here.ready()
     return here, here.site.lab.machines, here.cluster()
