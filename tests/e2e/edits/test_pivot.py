@@ -42,9 +42,9 @@ def test_a_cluster_of_the_command_line_becomes_the_operators(managed):
     here.operator.start()
     seen = here.ready(name, seconds=300)
     assert seen["status"]["nodes"]["ready"] == 2
+    assert "plan" not in seen["status"]
     # The operator takes the snapshots from now on. Like every first change, that one comes with its fencing number.
     wait_for("the removal of the safeguards", lambda: not safeguards(first), 60)
-    wait_for("an empty plan", lambda: "plan" not in here.get(name)["status"], 60)
     assert {job for _, job in journal(first)[earlier:]} == {"fence", "safeguards"}
     assert on_machine(site, "m2") == before["m2"]
     assert here.cluster(name).ready_nodes() == {"m1", "m2"}
