@@ -322,6 +322,11 @@ def commands(machine: Machine) -> int:
     return int(machine.exec("grep -c ' started ' /var/lib/sealcluster/journal").stdout)
 
 
+def registry_addresses(machine: Machine) -> list[str]:
+    """Returns the addresses of the registry in a machine's /etc/hosts, in the order in which clients try them."""
+    return machine.exec("awk '$2 == \"sealos.hub\" { print $1 }' /etc/hosts").stdout.decode().split()
+
+
 def journal(machine: Machine) -> list[tuple[str, str]]:
     """Returns (state, step) of each line of a machine's journal."""
     lines = machine.exec("cat /var/lib/sealcluster/journal", check=False).stdout.decode().splitlines()

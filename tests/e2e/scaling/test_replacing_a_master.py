@@ -4,16 +4,11 @@ import time
 
 import pytest
 
-from labkit.product import journal, wait_for
+from labkit.product import journal, registry_addresses, wait_for
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 
 ACKNOWLEDGE = "sealcluster.io/acknowledge-lost"
-
-
-def hosts_line(machine, name):
-    """First address of a name in the machine's /etc/hosts."""
-    return machine.exec(f"awk '$2 == \"{name}\" {{ print $1; exit }}' /etc/hosts").stdout.decode().strip()
 
 
 def message_with(here, words, seconds):
@@ -64,11 +59,11 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     cluster = here.cluster()
     assert cluster.ready_nodes() == {"m2", "m3", "m4"}
     assert sorted(m["name"] for m in cluster.etcd_members(here.site, "m2")) == ["m2", "m3", "m4"]
-    (registry,) = {hosts_line(machines[name], "sealos.hub") for name in ("m2", "m3", "m4")}
+    (registry,) = {registry_addresses(machines[name])[0] for name in ("m2", "m3", "m4")}
     assert registry in {machines[name].address for name in ("m2", "m3")}, "it moved to a master that was there"
 
     # a worker pulls from the registry that moved
     here.apply(here.site.document(["m2", "m3", "m4"], ["m5"]))
     here.ready()
     assert cluster.ready_nodes() == {"m2", "m3", "m4", "m5"}
-    assert hosts_line(machines["m5"], "sealos.hub") == registry
+    assert registry_addresses(machines["m5"])[0] == registry

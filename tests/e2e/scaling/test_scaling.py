@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.cleanliness import assert_clean, picture
-from labkit.product import commands, journal, wait_for
+from labkit.product import commands, journal, registry_addresses, wait_for
 from labkit.traffic import ApiClient, ServiceClient
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -12,10 +12,6 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 def received(machine):
     """Bytes that came in over the machine's link."""
     return int(machine.exec("cat /sys/class/net/eth0/statistics/rx_bytes").stdout)
-
-
-def registry_addresses(machine):
-    return machine.exec("awk '$2 == \"sealos.hub\" { print $1 }' /etc/hosts").stdout.decode().split()
 
 
 def hello_url(cluster):
