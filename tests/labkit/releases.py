@@ -13,6 +13,7 @@ import pytest
 
 from labkit.built_in import mirror_with
 from labkit.manifests import ROOT
+from sealab.archives import extract
 from sealab.command import output_tail, run
 
 STAND_IN = "d2ce2c085b4e235390e3dec2a3b4bb0d8854cf73"
@@ -48,5 +49,5 @@ def earlier(folder: Path) -> str:
     if archive.returncode:
         pytest.skip(f"this clone has no earlier release, git fetch --tags --unshallow gets it: {output_tail(archive)}")
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(folder, filter="data")
+        extract(files, folder)
     return tag

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from sealab.archives import extract
 from sealab.errors import LabError
 from sealab.oci import Blobs
 from sealcluster.api.built_in import OPERATOR, own_version
@@ -56,7 +57,7 @@ class Built:
                 whiteouts = [member for member in archive if Path(member.name).name.startswith(_WHITEOUT)]
                 for member in whiteouts:
                     _hide(folder / member.name)
-                archive.extractall(folder, [member for member in archive if member not in whiteouts], filter="fully_trusted")
+                extract(archive, folder, "fully_trusted", [member for member in archive if member not in whiteouts])
 
 
 def build(output: Path) -> Built:
@@ -70,7 +71,7 @@ def build(output: Path) -> Built:
             raise LabError(f"{error.message}; {error.remedy}" if error.remedy else error.message) from error
     shutil.rmtree(layout, ignore_errors=True)
     with tarfile.open(archive) as packed:
-        packed.extractall(layout, filter="data")
+        extract(packed, layout)
     digest = f"sha256:{hashlib.sha256(platform_index(operator.images)).hexdigest()}"
     manifests = {name: f"sha256:{image.manifest.digest}" for name, image in operator.images.items()}
     return Built(f"{REPOSITORY}:{operator.version}", digest, layout, archive, manifests, operator.chart)

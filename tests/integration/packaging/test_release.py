@@ -30,6 +30,7 @@ from labkit.docs import blocks
 from labkit.releases import make
 from labkit.tools import cosign
 from sealab import debian_python
+from sealab.archives import extract
 from sealab.command import run
 from sealab.errors import LabError
 from sealab.oci import Blobs
@@ -133,7 +134,7 @@ def test_krew_finds_a_program_that_needs_no_python(released: Release, tmp_path: 
     assert sha256(content) == platform["sha256"]
     with tarfile.open(fileobj=io.BytesIO(content)) as archive:
         assert {member.type for member in archive} == {tarfile.REGTYPE, tarfile.DIRTYPE}, "krew refuses links"
-        archive.extractall(tmp_path, filter="data")
+        extract(archive, tmp_path)
     plugin = tmp_path / "kubectl-seal"
     plugin.symlink_to(tmp_path / platform["bin"])  # as krew does
     done = subprocess.run([plugin, "version"], env={"PATH": "/usr/bin:/bin"}, cwd="/", capture_output=True, text=True, check=False)

@@ -7,6 +7,7 @@ import sys
 import tarfile
 from pathlib import Path
 
+from sealab.archives import extract
 from sealab.command import run
 from sealab.errors import LabError
 from sealab.mirror import content_key, prepare
@@ -37,6 +38,6 @@ def write(ref: str, archive: Path, layout: Path, scratch: Path) -> str:
     finally:
         mirror.stop()
     with tarfile.open(archive) as tar:
-        tar.extractall(layout, filter="data")
+        extract(tar, layout)
     (manifest,) = json.loads((layout / "index.json").read_text())["manifests"]
     return str(manifest["digest"])

@@ -6,6 +6,7 @@ import tarfile
 from collections.abc import Mapping
 from pathlib import Path
 
+from sealab.archives import extract
 from sealab.clusterimage import ClusterImage
 from sealab.errors import LabError
 from sealab.gobuild import binary
@@ -21,7 +22,7 @@ def unpack(image: ClusterImage, target: Path) -> None:
     blobs = Blobs(image.layout / "blobs" / "sha256")
     for layer in blobs.read_json(image.digest)["layers"]:
         with tarfile.open(blobs.path(layer["digest"]), mode="r:*") as tar:
-            tar.extractall(target, filter="tar")
+            extract(tar, target, "tar")
 
 
 def config(image: ClusterImage) -> dict[str, dict[str, str]]:
