@@ -138,6 +138,12 @@ def test_any_manifest_is_parsed_or_refused_with_its_errors(document):
 
 
 EVIL = ("$(touch /tmp/x)", "`id`", "a b", "a\nb", "a;b", "{{ .Env }}", "a: b", "'", '"', "..", "../x", "-rf", "a\0b", "\u202e", "A_B", "")
+VALID_NAMES = {
+    ("images", 0, "ref"): {"A_B"},  # only the registry can tell that it has no such image
+    ("configs", 0, "path"): {"-rf", "A_B"},
+    ("ssh", "user"): {"A_B"},
+    ("hosts", 0, "labels", "KEY"): {"A_B"},
+}
 
 
 @pytest.mark.parametrize("evil", EVIL)
@@ -163,12 +169,6 @@ EVIL = ("$(touch /tmp/x)", "`id`", "a b", "a\nb", "a;b", "{{ .Env }}", "a: b", "
     ids=str,
 )
 def test_what_becomes_a_name_is_a_name(place, evil):
-    if place == ("images", 0, "ref") and evil == "A_B":
-        pytest.skip("refused when it is read: Docker Hub has no such name")
-    if place == ("configs", 0, "path") and evil in {"-rf", "A_B"}:
-        pytest.skip("a plain file name")
-    if place == ("ssh", "user") and evil == "A_B":
-        pytest.skip("a plain user name")
     document = json.loads(json.dumps(OBJECT))
     spec = document["spec"]
     spec |= {"registry": {}, "endpoint": {}, "network": {}, "certificates": {"extraSANs": ["a"]}}
@@ -178,15 +178,14 @@ def test_what_becomes_a_name_is_a_name(place, evil):
         where = where[part]
     if place[-1] == "KEY":
         where[evil] = "x"
-        if evil == "A_B":
-            pytest.skip("a plain label")
     else:
         where[place[-1]] = evil
     try:
         problems = validate(parse(document).spec)
-    except InvalidSealCluster:
-        return
-    assert problems
+    except InvalidSealCluster as error:
+        problems = error.errors
+    is_valid = evil in VALID_NAMES.get(place, ())
+    assert bool(problems) != is_valid
 
 
 @pytest.mark.parametrize("reference", ["other/secret", "../other/ssh", "ssh?x=1", "a%2fb", "A", "a" * 300])
