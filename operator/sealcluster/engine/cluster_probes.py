@@ -10,6 +10,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.ports import Workload
+from sealcluster.core.view import ClusterView
 from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.deprecated_apis import DeprecatedApis
@@ -61,15 +62,18 @@ class ClusterProbes:
             return facts
         if known.state.hardened and self._requests_due(facts):
             facts = replace(facts, serving_requests=await self._serving_requests())
-        if self._joins_during_upgrade():
+        view = known.control_plane_view()
+        if _joins_during_upgrade(view):
             facts = replace(facts, kubeadm_version=await self._kubeadm_version())
-        facts = replace(facts, deprecated_apis=await self._deprecated_apis.observe(facts))
-        facts = replace(facts, stored_settings=await self._stored_settings.observe())
-        if known.to_drain:
-            facts = replace(facts, drain_blockers=await self._drain_blockers(known.to_drain))
-        facts = replace(facts, local_volumes=await self._volumes.observe(facts))
-        facts = replace(facts, unbound_volumes=await self._lost_claims.observe())
-        return replace(facts, add_ons=await self._add_ons.observe(facts))
+        return replace(
+            facts,
+            deprecated_apis=await self._deprecated_apis.observe(view, facts),
+            stored_settings=await self._stored_settings.observe(view),
+            drain_blockers=await self._drain_blockers(known.to_drain),
+            local_volumes=await self._volumes.observe(facts),
+            unbound_volumes=await self._lost_claims.observe(),
+            add_ons=await self._add_ons.observe(facts),
+        )
 
     def _requests_due(self, facts: ClusterFacts) -> bool:
         """Return True if it is time to list the certificate requests of kubelets.
@@ -96,13 +100,6 @@ class ClusterProbes:
             log.warning("listing the certificate requests of kubelets: %s", error)
             return self._known.cluster.serving_requests
 
-    def _joins_during_upgrade(self) -> bool:
-        """Return True if a control-plane host has yet to join while another one is outdated."""
-        view = self._known.control_plane_view()
-        if all(view.joined(host) for host in view.control_plane):
-            return False
-        return bool(view.updates.outdated_control_plane)
-
     async def _kubeadm_version(self) -> str:
         """Return the version in kubeadm's stored configuration as `ClusterFacts` keeps it: empty if it is unknown."""
         try:
@@ -116,6 +113,8 @@ class ClusterProbes:
 
         The answer is reused for a few minutes, because it takes a request for each pod.
         """
+        if not to_drain:
+            return {}
         names = to_drain[:BLOCKER_CHECK_HOSTS]
         last = self._known.cluster.drain_blockers
         drain = self._known.desired.spec.rollout.drain
@@ -131,6 +130,13 @@ class ClusterProbes:
                 log.info("looking for what would block the drain of %s: %s", name, error)
                 found[name] = ()
         return found
+
+
+def _joins_during_upgrade(view: ClusterView) -> bool:
+    """Return True if a control-plane host has yet to join while another one is outdated."""
+    if all(view.joined(host) for host in view.control_plane):
+        return False
+    return bool(view.updates.outdated_control_plane)
 
 
 async def network_objects(workload: Workload) -> NetworkObjects | None:

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, DeprecatedApi
+from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.rules.rollout.removed_apis import hosts_to_ask
@@ -28,9 +29,9 @@ class DeprecatedApis:
         self._answers: dict[str, frozenset[DeprecatedApi] | None] = {}
         self._due: dict[str, float] = {}
 
-    async def observe(self, cluster: ClusterFacts) -> Mapping[str, frozenset[DeprecatedApi] | None]:
+    async def observe(self, view: ClusterView, cluster: ClusterFacts) -> Mapping[str, frozenset[DeprecatedApi] | None]:
         """Ask the API servers for which that is due, and return the answers of all."""
-        names = hosts_to_ask(self._known.control_plane_view())
+        names = hosts_to_ask(view)
         self._answers = {name: self._answers.get(name) for name in names}
         self._due = {name: self._due.get(name, float("-inf")) for name in names}
         ready = [name for name in names if name in cluster.ready_control_plane]

@@ -11,6 +11,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.journal_steps import SETTINGS_JOB
 from sealcluster.core.objects import ObjectId, field_at
+from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.readers import yaml_reader
@@ -39,9 +40,8 @@ class StoredSettings:
         self._read_for: object = None
         """The spec's generation and the hosts' journal entries of settings at the last reading."""
 
-    async def observe(self) -> tuple[Setting, ...] | None:
+    async def observe(self, view: ClusterView) -> tuple[Setting, ...] | None:
         """Return the settings; None if no upgrade lies ahead, or they cannot be read."""
-        view = self._known.control_plane_view()
         if not upgrade_is_ahead(view):
             self._found = None
             return None

@@ -76,8 +76,10 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan], acts: Callable[[str
     """
     starting: list[Action] = []
     through_gates: list[Action] = []
-    admitted = {}
+    admitted = dict(plans)
     for name, plan in plans.items():
+        if not plan.actions:
+            continue
         actions = []
         for planned in plan.actions:
             action = _with_control_plane_wait(view, planned, starting)

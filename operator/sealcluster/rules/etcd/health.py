@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections.abc import Iterator
+from functools import lru_cache
 from urllib.parse import urlsplit
 
 from sealcluster.core.facts import EtcdAlarm, EtcdDatabase, EtcdFacts, ObservedMember
@@ -137,6 +138,7 @@ def _leads_elsewhere(member: ObservedMember, host: HostView) -> bool:
     return host.facts.addresses.isdisjoint(addresses)
 
 
+@lru_cache(1024)
 def _ipv4_in(url: str) -> str | None:
     """Return the IPv4 address in a URL, or None if it has none."""
     try:
