@@ -56,7 +56,7 @@ class FakeKube:
         self.requests: list[tuple[str, str]] = []
         """Method and path of every request received."""
         if crd is not None:
-            self.install(yaml.safe_load(crd.read_text()))
+            self.install(yaml.load(crd.read_text(), yaml.CSafeLoader))
 
     def install(self, crd: Object) -> None:
         """Install a CustomResourceDefinition (storage version only)."""

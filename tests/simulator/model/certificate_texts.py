@@ -41,11 +41,13 @@ def read(pem: str) -> dict[str, Any]:
     return content
 
 
+@lru_cache(256)
 def identity(ca: str) -> str:
     """Identity of this CA in the certificates that it signed."""
     return hashlib.sha256(ca.encode()).hexdigest()
 
 
+@lru_cache(256)
 def ca_hash(pem: str) -> str:
     """CA hash that kubeadm's discovery compares."""
     return "sha256:" + hashlib.sha256(pem.encode()).hexdigest()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import lru_cache
 
@@ -63,11 +64,25 @@ class ControlPlanes:
     timing: Timing
     by_ca: dict[str, ModelKube] = field(default_factory=dict)
     _up: dict[str, bool] | None = None
-    """What `api_up` has found by machine, while `sync_nodes` asks it for every Node."""
+    """What `api_up` has found by machine, within `one_moment`."""
+    _etcd_running: dict[tuple[str, str], bool] | None = None
+    """What `etcd_runs` has found by machine and member, within `one_moment`."""
     pod_network: PodNetwork = field(init=False)
 
     def __post_init__(self) -> None:
         self.pod_network = PodNetwork(self.network, self.timing)
+
+    @contextmanager
+    def one_moment(self) -> Iterator[None]:
+        """Remember which API servers and etcd members run. Within the block, no time may pass and none of them may start or stop."""
+        if self._up is not None:
+            yield
+            return
+        self._up, self._etcd_running = {}, {}
+        try:
+            yield
+        finally:
+            self._up = self._etcd_running = None
 
     def of(self, machine: Machine) -> ModelKube | None:
         """The cluster whose CA certificate is on this machine."""
@@ -91,6 +106,14 @@ class ControlPlanes:
 
     def etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         """True if this member runs on this machine with its own data."""
+        if self._etcd_running is None:
+            return self._etcd_runs(machine, member, now)
+        key = machine.name, member.id
+        if key not in self._etcd_running:
+            self._etcd_running[key] = self._etcd_runs(machine, member, now)
+        return self._etcd_running[key]
+
+    def _etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
         binds = all(self.network.at(address) is machine for address in machine.node_ips[:1])
         return valid and binds and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
@@ -220,10 +243,9 @@ class ControlPlanes:
     def sync_nodes(self, kube: ModelKube, now: float) -> None:
         """Update the readiness of every Node."""
         machines = self.network.named
-        self._up = {}
-        for node in kube.nodes.values():
-            self._update_node(node, machines.get(node.machine), kube, now)
-        self._up = None
+        with self.one_moment():
+            for node in kube.nodes.values():
+                self._update_node(node, machines.get(node.machine), kube, now)
 
     def _update_node(self, node: ModelNode, machine: Machine | None, kube: ModelKube, now: float) -> None:
         beats = machine is not None and self.kubelet_reports(machine, kube, now)

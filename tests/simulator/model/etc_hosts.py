@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 BEGIN = "# BEGIN sealcluster"
 END = "# END sealcluster"
 PATH = "/etc/hosts"
@@ -13,6 +15,7 @@ def base(hostname: str) -> str:
     return f"127.0.0.1 localhost\n127.0.1.1 {hostname}\n"
 
 
+@lru_cache(256)
 def block(text: str) -> str | None:
     """Text between the markers. None: there is no block."""
     lines = text.splitlines(keepends=True)
@@ -27,6 +30,7 @@ def _contradicts(line: str, entries: tuple[tuple[str, str], ...]) -> bool:
     return any(name in words[1:] and address != words[0] for address, name in entries)
 
 
+@lru_cache(256)
 def overridden(text: str) -> bool:
     """True if another line gives a name of the block another address."""
     ours = (block(text) or "").splitlines()

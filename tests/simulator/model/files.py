@@ -22,6 +22,13 @@ class Entry:
     mode: int = 0o644
     digest: str = ""
     """sha256 of the content, computed on first use."""
+    decoded: str = field(default="", compare=False, repr=False)
+    """The content as text, computed on first use."""
+
+    def text(self) -> str:
+        if not self.decoded:
+            self.decoded = self.content.decode()
+        return self.decoded
 
     def sha256(self) -> str:
         if not self.digest:
@@ -70,7 +77,8 @@ class FileSystem:
 
     def text(self, path: str) -> str:
         """Content as text. Empty: no such file."""
-        return (self.read(path) or b"").decode()
+        entry = self.entries.get(path)
+        return "" if entry is None else entry.text()
 
     def exists(self, path: str) -> bool:
         """True for a file, or a directory that contains one."""

@@ -140,7 +140,8 @@ class ModelHost:
         machine = await self._connect("facts")
         async with self._require_connection(machine, "gathering facts"):
             await asyncio.sleep(observe.probing(self.model, machine, query))
-            facts = observe.host_facts(self.model, machine, query, self.clock.now())
+            with self.model.control_planes.one_moment():
+                facts = observe.host_facts(self.model, machine, query, self.clock.now())
             if Outcome.SILENT in (facts.network_probe or {}).values():
                 await asyncio.sleep(PROBE_TIMEOUT)
             return facts

@@ -6,11 +6,20 @@ import ipaddress
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 from simulator.model import etc_hosts
 from simulator.model.machine import Machine
 
 ADDRESS_PORT = re.compile(r"\b(\d{1,3}(?:\.\d{1,3}){3}):(\d+)\b")
+
+
+@lru_cache(256)
+def _resolve(hosts_text: str, name: str) -> str | None:
+    try:
+        return str(ipaddress.ip_address(name))
+    except ValueError:
+        return etc_hosts.resolve(hosts_text, name)
 
 
 @dataclass
@@ -94,10 +103,7 @@ class Network:
 
     def resolve(self, machine: Machine, name: str) -> str | None:
         """Resolve a name with this machine's /etc/hosts."""
-        try:
-            return str(ipaddress.ip_address(name))
-        except ValueError:
-            return etc_hosts.resolve(machine.hosts_text, name)
+        return _resolve(machine.hosts_text, name)
 
     def target(self, source: Machine, address: str) -> Machine | None:
         """The machine at this address, if another one can reach it."""

@@ -46,10 +46,11 @@ class ModelWorkload:
         """Nodes, and control-plane hosts whose API server answers."""
         await self._latency()
         kube = self._model.control_planes.by_ca.get(self._ca)
-        ready = self._ready(kube)
-        if kube is None or not ready or self._parent.failing:
-            return ClusterFacts(error="no control-plane host answered")
-        self._model.control_planes.sync_nodes(kube, self._model.now())
+        with self._model.control_planes.one_moment():
+            ready = self._ready(kube)
+            if kube is None or not ready or self._parent.failing:
+                return ClusterFacts(error="no control-plane host answered")
+            self._model.control_planes.sync_nodes(kube, self._model.now())
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
         dns = any(node.ready for node in kube.nodes.values()) and not self._model.control_planes.pod_network.dns_starting
         return ClusterFacts(
@@ -79,9 +80,10 @@ class ModelWorkload:
     async def _kube(self, what: str) -> ModelKube:
         await self._latency()
         kube = self._model.control_planes.by_ca.get(self._ca)
-        if kube is None or not self._ready(kube) or self._parent.failing:
-            raise TransientError(f"{what}: no control-plane host answered", reason=Reason.ENDPOINT_UNREACHABLE)
-        self._model.control_planes.sync_nodes(kube, self._model.now())
+        with self._model.control_planes.one_moment():
+            if kube is None or not self._ready(kube) or self._parent.failing:
+                raise TransientError(f"{what}: no control-plane host answered", reason=Reason.ENDPOINT_UNREACHABLE)
+            self._model.control_planes.sync_nodes(kube, self._model.now())
         return kube
 
     async def _writable(self, what: str) -> ModelKube:
