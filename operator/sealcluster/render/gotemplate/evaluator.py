@@ -139,6 +139,8 @@ class Evaluator:
             return sorted(values.items(), key=lambda item: str(item[0]))
         if values is None:
             return []
+        if type(values) is int:
+            raise ValueProblem("range can't iterate over a int: counting with range is not supported")
         raise ValueProblem(f"range can't iterate over a {kind(values)}")
 
     def _pipe(self, pipe: Pipe, dot: Value) -> Value:

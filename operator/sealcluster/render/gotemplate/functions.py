@@ -63,6 +63,8 @@ def _index(_: Budget, value: Value, *keys: Value) -> Value:
             if not isinstance(key, str):
                 raise ValueProblem("a map's index must be a string")
             value = value.get(key)
+        elif isinstance(value, str):
+            raise ValueProblem("indexing a string is not supported")
         elif isinstance(value, list | tuple):
             if isinstance(key, bool) or not isinstance(key, int):
                 raise ValueProblem("a list's index must be an int")

@@ -9,7 +9,7 @@ from sealcluster.render.gotemplate.budget import TemplateError
 
 _SPACE = " \t\r\n"
 _WORD = re.compile(r"\w+")
-_NUMBER = re.compile(r"[+-]?\w+")
+_NUMBER = re.compile(r"[+-]?\.?\w+")
 _ESCAPES = {
     "a": "\a",
     "b": "\b",
@@ -109,7 +109,7 @@ class Lexer:
 
     def _comment(self) -> bool:
         start = self._comment_start()
-        end = self._source.find("*/", start)
+        end = self._source.find("*/", start + len("/*"))
         if end < 0:
             raise self._fail("unclosed comment")
         self._line += self._source.count("\n", self._at, end)

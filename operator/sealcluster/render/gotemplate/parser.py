@@ -214,7 +214,8 @@ class Parser:
             commands.append(command)
             if self._next.kind is Kind.PIPE:
                 self._advance()
-                continue
+                if self._next.kind is not until:  # Go accepts a pipeline that ends with |
+                    continue
             if self._next.kind is not until:
                 raise self._fail(f"unexpected {self._next.text[:40]!a} in {context}")
             self._advance()
