@@ -65,7 +65,7 @@ check-sample: $(STAMP)
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run sample tests/tooling tests/unit tests/sim
 
 fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ=2000
-	FUZZ=$(or $(FUZZ),2000) $(BIN)/pytest -q --timeout=0 tests/unit/properties
+	FUZZ=$(or $(FUZZ),2000) $(BIN)/pytest -q --timeout=0 tests/unit/properties tests/unit/render/test_gotemplate_properties.py
 
 audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, its data change from outside: make audit AUDIT=--help
 	$(BIN)/python hack/audit.py $(AUDIT)

@@ -4,10 +4,11 @@ import time
 from collections.abc import Mapping
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sealcluster.render.gotemplate.template import TemplateError, render
+from unit.properties.strategies import FUZZ, quick
 from unit.render.gotemplate_go import ask
 from unit.render.gotemplate_strategies import DATA, broken, templates
 
@@ -70,9 +71,9 @@ def test_agrees_with_go_on_rare_forms(template: str) -> None:
 def test_agrees_with_go() -> None:
     cases: list[tuple[str, dict[str, object]]] = []
 
-    # The examples are fixed: we refuse a few mistakes in branches that do not run, which Go notices only when it gets there.
+    # make fuzz may meet a known difference: we refuse a few mistakes that Go lets pass, mostly in branches that do not run.
     @given(templates() | broken(), DATA)
-    @settings(max_examples=200, derandomize=True, deadline=None, database=None, suppress_health_check=list(HealthCheck))
+    @settings(quick, max_examples=FUZZ or 200)
     def collect(template: str, data: dict[str, object]) -> None:
         cases.append((template, data))
 
