@@ -47,7 +47,6 @@ def identity(ca: str) -> str:
     return hashlib.sha256(ca.encode()).hexdigest()
 
 
-@lru_cache(256)
 def ca_hash(pem: str) -> str:
     """CA hash that kubeadm's discovery compares."""
-    return "sha256:" + hashlib.sha256(pem.encode()).hexdigest()
+    return f"sha256:{identity(pem)}"

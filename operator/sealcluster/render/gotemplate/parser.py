@@ -214,12 +214,11 @@ class Parser:
             commands.append(command)
             if self._next.kind is Kind.PIPE:
                 self._advance()
-                if self._next.kind is not until:  # Go accepts a pipeline that ends with |
-                    continue
-            if self._next.kind is not until:
+            elif self._next.kind is not until:
                 raise self._fail(f"unexpected {self._next.text[:40]!a} in {context}")
-            self._advance()
-            return tuple(commands)
+            if self._next.kind is until:  # as in Go, it may also end right after a |
+                self._advance()
+                return tuple(commands)
 
     def _command(self, first: Token | None) -> tuple[Operand, ...]:
         operands: list[Operand] = []
