@@ -11,7 +11,6 @@ from typing import TypeVar
 
 import typer
 
-from sealcluster.api import Reason
 from sealcluster.api.built_in import OPERATOR, forms, own_version
 from sealcluster.cli import errors, remedies
 from sealcluster.cli.context import Context, emit, show
@@ -24,7 +23,7 @@ from sealcluster.cli.options import Format, RegistryOptions
 from sealcluster.cli.output import images as output
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.builtin import Origin, is_built_in
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.images import VERSION, ImageInfo, version_numbers
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.core.ports import PullAuth
@@ -65,12 +64,12 @@ class ImageWork:
         directory = Path(source)
         if is_built_in(source) and not (":" not in source and directory.is_dir()):
             if tag:
-                raise _invalid("reading --tag: a built-in image keeps its name", "to name it otherwise, use `sealcluster image push`")
+                raise invalid_spec("reading --tag: a built-in image keeps its name", "to name it otherwise, use `sealcluster image push`")
             target = file or Path(f"{source.replace(':', '-')}.tar")
             self._save(source, target, lambda _, build: export.collect(build, source, self.architectures, self.recipe))
             return
         if not directory.is_dir():
-            raise _invalid(f"building {source}: there is no such directory", f"name a directory, {forms('or')}")
+            raise invalid_spec(f"building {source}: there is no such directory", f"name a directory, {forms('or')}")
         name = tag or image_name(directory.resolve().name)
         parse_reference(name)
         archive = file or Path(f"{image_name(name)}.tar")
@@ -86,7 +85,7 @@ class ImageWork:
     def bundle(self, texts: Sequence[str], file: Path, upgrade_from: str | None, network: Network | None, add_ons: Sequence[str]) -> None:
         """Writes all images, and those on the way to the first one, to one archive."""
         if file.suffix != ".tar":
-            raise _invalid(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
+            raise invalid_spec(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
         refs = with_pod_network([image_reference(text) for text in texts], network, ())
         if add_ons:
             from sealcluster.cli.input.add_ons import add_on_refs  # noqa: PLC0415 - it loads the models and the rules
@@ -100,7 +99,7 @@ class ImageWork:
                 for name, image in (await export.collect(build, ref, self.architectures, self.recipe)).items():
                     if not name or found.setdefault(name, image) != image:
                         problem = f"another image is named {name} too" if name else "its image has no name"
-                        raise _invalid(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")
+                        raise invalid_spec(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")
             return found
 
         self._save(file.name, file, images)
@@ -124,13 +123,13 @@ class ImageWork:
         """Pushes one image with all its architectures."""
         target = parse_reference(target_text)
         if not isinstance(target, RegistryReference) or target.digest or "/" not in target_text:
-            raise _invalid(f"pushing to {target_text}: it does not name a tag in a registry", "write REGISTRY/REPOSITORY:TAG")
+            raise invalid_spec(f"pushing to {target_text}: it does not name a tag in a registry", "write REGISTRY/REPOSITORY:TAG")
         ref = image_reference(text)
 
         async def work(service: ImageService, build: BuildContext) -> tuple[str, list[Saved]]:
             images = await export.collect(build, ref, self.architectures, self.recipe)
             if len(images) > 1:
-                raise _invalid(f"pushing {ref}: the archive contains {', '.join(images)}", f"name one: {ref}:{next(iter(images))}")
+                raise invalid_spec(f"pushing {ref}: the archive contains {', '.join(images)}", f"name one: {ref}:{next(iter(images))}")
             [image] = images.values()
             return await service.push(build, image, target), export.listing({str(target): image})
 
@@ -145,7 +144,7 @@ class ImageWork:
         registry, version = text.removeprefix("oci://").rstrip("/"), own_version()
         if not _REGISTRY.fullmatch(registry):
             remedy = "write HOST[:PORT][/PATH] without a tag or https://; for a registry without TLS, add --insecure-registry HOST:PORT"
-            raise _invalid(f"pushing to {text.rpartition('@')[2][:200]!a}: it does not name a registry", remedy)
+            raise invalid_spec(f"pushing to {text.rpartition('@')[2][:200]!a}: it does not name a registry", remedy)
         place, ref = publish.place_in(registry, publish.CHARTS, version), f"{OPERATOR}:v{version}"
 
         async def work(service: ImageService, build: BuildContext) -> list[str]:
@@ -171,7 +170,7 @@ class ImageWork:
         """Checks all sources, and exits with a code that tells the result."""
         for ref in refs:
             if not is_built_in(ref):
-                raise _invalid(f"checking {ref}: it is not a built-in image", f"name {forms('or')}")
+                raise invalid_spec(f"checking {ref}: it is not a built-in image", f"name {forms('or')}")
         findings = self._run("sources", lambda _, build: check_sources(build, self.recipe, refs, self.architectures or ARCHITECTURES))
         if self.format is Format.TEXT:
             show(output.findings(findings))
@@ -181,9 +180,9 @@ class ImageWork:
 
     def _save(self, name: str, file: Path, images: Callable[[ImageService, BuildContext], Awaitable[Images]]) -> None:
         if not file.absolute().parent.is_dir():
-            raise _invalid(f"writing {file}: there is no directory {file.parent}", "create it, or correct --file")
+            raise invalid_spec(f"writing {file}: there is no directory {file.parent}", "create it, or correct --file")
         if file.exists() and not file.is_file():
-            raise _invalid(f"writing {file}: it is not a regular file", "name a file with --file")
+            raise invalid_spec(f"writing {file}: it is not a regular file", "name a file with --file")
 
         async def work(service: ImageService, build: BuildContext) -> list[Saved]:
             return await export.save(build, await images(service, build), file)
@@ -234,7 +233,7 @@ class ImageWork:
         try:
             return PullAuth(registry_auths([(str(file), {DOCKER_CONFIG_KEY: text.encode()})]))
         except TerminalError:
-            raise _invalid(f"reading {file}: it is not a list of logins", "write it with `docker login` or `podman login`") from None
+            raise invalid_spec(f"reading {file}: it is not a list of logins", "write it with `docker login` or `podman login`") from None
 
 
 async def _steps(service: ImageService, auth: PullAuth, root: str, oldest: str) -> list[str]:
@@ -242,19 +241,15 @@ async def _steps(service: ImageService, auth: PullAuth, root: str, oldest: str) 
     given = re.fullmatch(r"v?(1\.[0-9]{1,3})(\.[0-9]{1,3})?", oldest)
     wanted = VERSION.search(root.partition("@")[0].rpartition(":")[2])
     if given is None:
-        raise _invalid(f"reading --upgrade-from: {oldest!a} is not a version", "write it as v1.34.3")
+        raise invalid_spec(f"reading --upgrade-from: {oldest!a} is not a version", "write it as v1.34.3")
     if wanted is None or version_numbers(wanted[0]) < version_numbers(f"{given[1]}.0"):
-        raise _invalid(f"reading --upgrade-from: the tag of {root} is no version after {oldest}", "name the new root file system first")
+        raise invalid_spec(f"reading --upgrade-from: the tag of {root} is no version after {oldest}", "name the new root file system first")
     minors = minors_between(f"{given[1]}.0", (), wanted[0])
     known = await service.newest_patches(root, auth) if minors else {}
     if missing := [number for number in minors if number not in known]:
-        raise _invalid(f"bundling the way to {root}: its source names no release of {', '.join(missing)}", "list these images yourself")
+        raise invalid_spec(f"bundling the way to {root}: its source names no release of {', '.join(missing)}", "list these images yourself")
     return [known[number] for number in minors]
 
 
 def _report(line: str) -> None:
     typer.echo(line, err=True)
-
-
-def _invalid(message: str, remedy: str) -> TerminalError:
-    return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)

@@ -90,3 +90,8 @@ class Fenced(SealError):
     """A newer fencing number exists: this operator no longer manages the cluster."""
 
     default_reason = Reason.FENCED
+
+
+def invalid_spec(message: str, remedy: str = "") -> TerminalError:
+    """Return the error for a mistake in a spec or in the options of a command."""
+    return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)

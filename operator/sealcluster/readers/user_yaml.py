@@ -62,6 +62,16 @@ def load(text: str) -> list[Any]:
     return [item for document in documents for item in _items(document) if item is not None]
 
 
+def add_on_value(node: yaml.ScalarNode) -> Any:
+    """Returns what `load` makes of a scalar under `values`."""
+    return _value(node, _VALUES_FIELD)
+
+
+def is_in_typographic_quotes(text: str) -> bool:
+    """Returns True for a text that `load` accepts only in real quotes, because a word processor may have replaced those."""
+    return _TYPOGRAPHIC.fullmatch(text) is not None
+
+
 def _items(document: Any) -> list[Any]:
     match document:
         case {"kind": str(kind), "items": list(items)} if kind.endswith("List"):
@@ -186,7 +196,7 @@ def _key(node: yaml.Node) -> str:
 
 def _scalar(node: yaml.ScalarNode, kind: str, field: str) -> Any:
     text = str(node.value)
-    if not node.style and _TYPOGRAPHIC.fullmatch(text):
+    if not node.style and is_in_typographic_quotes(text):
         raise Unreadable('the value is in typographic quotes, which would be part of it: use "', node.start_mark)
     if kind == "null":
         return text if text and field in _TEXT_FIELDS else None

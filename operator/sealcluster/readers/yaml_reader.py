@@ -62,6 +62,11 @@ def load_manifests(text: str, max_size: int) -> list[Any]:
     return documents
 
 
+def manifest_scalar(node: yaml.ScalarNode) -> Any:
+    """Returns what `load_manifests` makes of a scalar."""
+    return _ManifestLoader("").construct_object(node)
+
+
 def _check_nodes(text: str, most: int) -> None:
     """Raises LimitExceeded for too many or too deeply nested nodes. libyaml would overflow the stack when it composes them."""
     depth = 0
@@ -81,7 +86,10 @@ class _ManifestLoader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: i
         is_base_60 = node.tag in _NUMBERS and ":" in node.value
         if is_base_60 or node.tag in _TEXTS_FOR_KUBECTL:
             return node.value
-        return super().construct_object(node, deep)
+        try:
+            return super().construct_object(node, deep)
+        except LookupError:  # PyYAML's own error for `!!bool maybe` quotes the value, which may be secret
+            raise yaml.MarkedYAMLError(problem="a value does not fit its tag", problem_mark=node.start_mark) from None
 
 
 def describe(error: Exception) -> str:

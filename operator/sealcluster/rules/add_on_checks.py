@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from sealcluster.api import ApplicationMode, ClusterImage
 from sealcluster.api.built_in import add_on_name, add_on_sources
 from sealcluster.api.conditions import Reason
+from sealcluster.api.demands import demands_of
 from sealcluster.api.validation.add_ons import value_errors
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
-from sealcluster.core.builtin import CILIUM
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.objects import field_at
 from sealcluster.core.observed_cluster import is_add_on
@@ -35,12 +36,12 @@ def check_application(view: ClusterView, image: ImageInfo) -> None:
     if not is_add_on(view.spec, image):
         if entry.values or entry.values_from:
             message = f"{path}.values: image {image.name} has commands of its own, and takes no values"
-            raise _invalid(message, "use env or spec.configs")
+            raise invalid_spec(message, "use env or spec.configs")
         return
     built_in_name = add_on_name(entry.ref)
     if built_in_name:
         for error in value_errors(view.spec, built_in_name, given_values(view, entry), f"{path}.values"):
-            raise _invalid(str(error), "correct the add-on's values")
+            raise invalid_spec(str(error), "correct the add-on's values")
         _check_cluster_settings(view, entry, image)
     wanted_add_on(view, image.name)  # it raises if the values or templates cannot be read
 
@@ -121,10 +122,10 @@ def _check_removal(view: ClusterView, image: ImageInfo, path: str) -> None:
     """Refuse to remove the pod network, and any application that is not an add-on."""
     if view.is_pod_network(image):
         message = f"{path}.mode: {image.name} is the pod network, and all pods would lose theirs"
-        raise _invalid(message, "take mode: Remove back")
+        raise invalid_spec(message, "take mode: Remove back")
     if not is_add_on(view.spec, image):
         message = f"{path}.mode: image {image.name} has commands of its own, so nobody knows what they have installed"
-        raise _invalid(message, "delete its objects yourself, and then its entry")
+        raise invalid_spec(message, "delete its objects yourself, and then its entry")
 
 
 def _check_single_network(view: ClusterView, image: ImageInfo) -> None:
@@ -135,7 +136,7 @@ def _check_single_network(view: ClusterView, image: ImageInfo) -> None:
     installed = [name for name in networks if name in view.state.guests]
     first = installed[0] if installed else networks[0]
     if first != image.name:
-        raise _invalid(
+        raise invalid_spec(
             f"spec.images has two pod networks, {first} and {image.name}",
             f"remove one of them from spec.images; if {image.name} only adds to {first}, set podNetwork: false for it",
         )
@@ -143,45 +144,37 @@ def _check_single_network(view: ClusterView, image: ImageInfo) -> None:
 
 def _check_cluster_settings(view: ClusterView, entry: ClusterImage, image: ImageInfo) -> None:
     """Refuse a built-in add-on that would start, but not work with the cluster's settings."""
-    name = add_on_name(entry.ref)
-    if name == CILIUM and _kube_proxy_is_disabled(view):
-        replaces_kube_proxy = effective_values(view, entry, image)["replaceKubeProxy"]
-        if not replaces_kube_proxy:
-            message = "spec.kubeadm leaves kube-proxy out, so no Service would answer"
-            raise _invalid(message, "set the value replaceKubeProxy of cilium to true")
-    if name == "metallb" and _uses_ipvs_without_strict_arp(view):
-        message = "with kube-proxy in IPVS mode, every host would answer for the addresses of metallb"
-        raise _invalid(message, "set spec.kubeadm.kubeProxy.ipvs.strictARP to true")
-    if name == "metrics-server":
-        verifies_kubelets = effective_values(view, entry, image)["verifyKubelets"]
-        if verifies_kubelets and not _kubelets_are_verifiable(view):
-            message = "the kubelets of this cluster sign their own certificates, so metrics-server cannot verify them"
-            raise _invalid(message, "to read their metrics all the same, set its value verifyKubelets to false")
+    demands = demands_of(add_on_name(entry.ref))
+    if conflict := demands.conflict(effective_values(view, entry, image), _ClusterSettings(view)):
+        raise invalid_spec(conflict.message, conflict.remedy)
 
 
-def _kube_proxy_is_disabled(view: ClusterView) -> bool:
-    """Return True if `spec.kubeadm` skips the phase that installs kube-proxy, or disables it."""
-    skipped = view.spec.kubeadm.init.get("skipPhases") or ()
-    return "addon/kube-proxy" in skipped or bool(field_at(view.spec.kubeadm.cluster, "proxy", "disabled"))
+@dataclass(frozen=True)
+class _ClusterSettings:
+    """Answers what add-ons ask about a cluster."""
 
+    view: ClusterView
 
-def _uses_ipvs_without_strict_arp(view: ClusterView) -> bool:
-    """Return True if kube-proxy runs in IPVS mode, and `strictARP` is off."""
-    kube_proxy = view.spec.kubeadm.kube_proxy
-    if field_at(kube_proxy, "ipvs", "strictARP"):
-        return False
-    return bool(kube_proxy.get("mode", cluster_inputs(view).proxy_mode) == "ipvs")
+    def has_kube_proxy(self) -> bool:
+        """Return False if `spec.kubeadm` skips the phase that installs kube-proxy, or disables it."""
+        kubeadm = self.view.spec.kubeadm
+        is_skipped = "addon/kube-proxy" in (kubeadm.init.get("skipPhases") or ())
+        return not is_skipped and not field_at(kubeadm.cluster, "proxy", "disabled")
 
+    def proxy_mode(self) -> str:
+        """Return the mode of kube-proxy. That in `spec.kubeadm` wins."""
+        return str(self.view.spec.kubeadm.kube_proxy.get("mode", cluster_inputs(self.view).proxy_mode))
 
-def _kubelets_are_verifiable(view: ClusterView) -> bool:
-    """Return True if the cluster's CA signs the kubelets' serving certificates.
+    def has_strict_arp(self) -> bool:
+        """Return True if `spec.kubeadm` turns `strictARP` on."""
+        return bool(field_at(self.view.spec.kubeadm.kube_proxy, "ipvs", "strictARP"))
 
-    That is the default in a hardened cluster, and every new cluster is hardened.
-    """
-    is_existing_cluster = view.initialized or view.state.adopted or view.spec.adopt or view.state.rebuild
-    is_hardened = view.state.hardened or not is_existing_cluster
-    return bool(view.spec.kubeadm.kubelet.get("serverTLSBootstrap", is_hardened))
+    def signs_kubelet_certificates(self) -> bool:
+        """Return True if the cluster's CA signs the kubelets' serving certificates.
 
-
-def _invalid(message: str, remedy: str) -> TerminalError:
-    return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)
+        That is the default in a hardened cluster, and every new cluster is hardened.
+        """
+        view = self.view
+        is_existing_cluster = view.initialized or view.state.adopted or view.spec.adopt or view.state.rebuild
+        is_hardened = view.state.hardened or not is_existing_cluster
+        return bool(view.spec.kubeadm.kubelet.get("serverTLSBootstrap", is_hardened))

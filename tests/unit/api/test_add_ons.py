@@ -5,7 +5,9 @@ import yaml
 
 from labkit.chart import GOLDEN
 from sealcluster.api import validate
-from sealcluster.api.built_in import default_values, own_version
+from sealcluster.api.built_in import NAMES, add_on_name, default_values, own_version
+from sealcluster.api.demands import DEMANDS, demands_of
+from sealcluster.api.validation.values_schema import schema_errors
 from unit.core.views import spec
 
 ROOT = {"name": "kubernetes", "ref": "kubernetes:v1.34.3"}
@@ -28,16 +30,19 @@ def ranges(*texts):
     ("entry", "field", "message"),
     [
         ({"ref": TRAEFIK, "values": {"replica": 3}}, "values.replica", "is no value of traefik: did you mean replicas?"),
-        ({"ref": LOCAL_PATH, "values": {"zzz": 3}}, "values.zzz", "it has path, defaultClass"),
+        ({"ref": LOCAL_PATH, "values": {"zzz": 3}}, "values.zzz", "choose from path, defaultClass"),
         ({"ref": TRAEFIK, "values": {"replicas": "3"}}, "values.replicas", "a whole number"),
         ({"ref": TRAEFIK, "values": {"replicas": True}}, "values.replicas", "a whole number"),
-        ({"ref": TRAEFIK, "values": {"replicas": -1}}, "values.replicas", "not be negative"),
+        ({"ref": TRAEFIK, "values": {"replicas": -1}}, "values.replicas", "at least 0"),
         ({"ref": TRAEFIK, "values": {"hostPorts": "maybe"}}, "values.hostPorts", "true or false"),
         ({"ref": TRAEFIK, "values": {"address": "10.0.2.300"}}, "values.address", "must be an address"),
         ({"ref": LOCAL_PATH, "values": {"path": "volumes"}}, "values.path", "a directory below /"),
         ({"ref": LOCAL_PATH, "values": {"path": "//"}}, "values.path", "a directory below /"),
         ({"ref": METALLB}, "values.addresses", "needs a range"),
-        ({"ref": METALLB, "values": {"addresses": "10.0.2.0/28"}}, "values.addresses", "a list of texts"),
+        ({"ref": METALLB, "values": {"addresses": "10.0.2.0/28"}}, "values.addresses", "must be a list"),
+        (ranges(10), "values.addresses[0]", "must be text"),
+        (ranges(None), "values.addresses[0]", "must be a range"),
+        ({**ranges(), "valuesFrom": FROM_SECRET}, "values.addresses", "needs a range"),
         (ranges("10.0.2.0/28", "10.0.0.1-10.0.0.9"), "values.addresses[1]", "contains the address of host m1 (10.0.0.1)"),
         (ranges("10.0.1.0/24"), "values.addresses[0]", "contains the address of host w1"),
         (ranges("10.96.0.0/28"), "values.addresses[0]", "spec.network.serviceSubnet"),
@@ -130,3 +135,15 @@ def test_the_operator_takes_all_values_that_helm_takes():
     samples = [default_values("sealcluster"), *(yaml.safe_load(file.read_text()) for file in GOLDEN.glob("*.values.yaml"))]
     assert len(samples) > 2
     assert [error for values in samples for error in errors({"ref": OPERATOR, "values": values})] == []
+
+
+def test_traefik_may_keep_its_address_when_the_entry_of_metallb_is_deleted():
+    traefik = {"ref": TRAEFIK, "values": {"address": "10.0.2.1"}}
+    assert errors(ranges("10.0.2.0/28"), traefik) == errors(traefik) == []
+
+
+def test_all_demands_belong_to_add_ons_whose_defaults_fit_their_schemas():
+    add_ons = set(filter(add_on_name, NAMES))
+    assert set(DEMANDS) <= add_ons
+    for name in add_ons:
+        assert list(schema_errors(default_values(name), demands_of(name).schema(), "values", owner=name)) == []

@@ -11,17 +11,17 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
-from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_cilium, prepare_for_metallb, set_values
+from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_add_ons
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
 from sealcluster.cli.input.own_operator import add_operator
 from sealcluster.cli.input.parsers import parse_bastion, refuse_strays
 from sealcluster.cli.input.pod_network import Network, with_pod_network
+from sealcluster.cli.input.set_values import set_values
 from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
@@ -59,10 +59,7 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document
     if options.config_file:
         add_config_files(spec, options.config_file)
     _add_networks(spec, options, known)
-    if "metallb" in map(add_on_name, add_ons):
-        prepare_for_metallb(spec)
-    if before is None:
-        prepare_for_cilium(spec)
+    prepare_for_add_ons(spec, add_ons, is_new_cluster=before is None)
     metadata = dict(before["metadata"]) if before else {"name": options.name}
     return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": metadata, "spec": spec}
 

@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import InvalidSealCluster, SealCluster, parse, validate
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
 from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.api_server_files import check_text
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.kube.secret_data import IDENTITY
+from sealcluster.readers import helm_differences
 from sealcluster.render.kubeadm.value_types import unknown_fields
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
@@ -39,7 +39,7 @@ def read_manifests(path: Path) -> Manifests:
     source = text_files.display_name(path)
     clusters: list[Mapping[str, Any]] = []
     referenced: dict[tuple[str, str], Mapping[str, str]] = {}
-    for number, document in enumerate(text_files.read_documents(path), 1):
+    for number, document in enumerate(_read_documents(path), 1):
         kind = document.get("kind") if isinstance(document, dict) else None
         if kind in ("Secret", "ConfigMap"):
             name = _name(document)
@@ -48,26 +48,36 @@ def read_manifests(path: Path) -> Manifests:
                 continue
             data = _data(document, f"{kind} {name} in {source}")
             if referenced.setdefault((kind, name), data) != data:
-                raise _invalid(f"reading {source}: it contains {kind} {name} twice", "merge the two, or rename one")
+                raise invalid_spec(f"reading {source}: it contains {kind} {name} twice", "merge the two, or rename one")
         elif kind == "SealCluster":
             clusters.append(document)
         elif kind == "Cluster":
-            raise _invalid(
+            raise invalid_spec(
                 f"reading {source}: document {number} is a sealos Cluster",
                 f"convert it first: sealcluster convert -f {path} > cluster.yaml",
             )
         elif kind != "Namespace":  # the command line has no namespaces
-            raise _invalid(
+            raise invalid_spec(
                 f"reading {source}: document {number} {f'is a {kind}' if kind else 'has no kind'}",
                 "leave in the file only a SealCluster, Secrets and ConfigMaps",
             )
     if len(clusters) != 1:
-        raise _invalid(f"reading {source}: it contains {len(clusters) or 'no'} SealClusters, expected one")
+        raise invalid_spec(f"reading {source}: it contains {len(clusters) or 'no'} SealClusters, expected one")
     cluster = validated(clusters[0])
     for kind, name, key in cluster.spec.api_server_places().values():
         if key in referenced.get((kind, name), {}):  # otherwise an earlier manifest may have brought it
             check_text(cluster.spec, (kind, name, key), referenced[kind, name][key])
     return Manifests(cluster, referenced)
+
+
+def _read_documents(path: Path) -> list[Any]:
+    """Returns the documents of a file, and warns of values that Helm and kubectl would read otherwise."""
+    text = text_files.read(path)
+    documents = text_files.parse_documents(text, path)
+    if "values" in text:  # the comparison parses the text once more
+        for found in helm_differences.in_manifests(text):
+            print_message(f"warning: {found.path} in line {found.line} of {text_files.display_name(path)}: {found.text}")
+    return documents
 
 
 def validated(document: Mapping[str, Any]) -> SealCluster:
@@ -101,7 +111,7 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
     encoded, plain = _DATA_FIELDS[document["kind"]]
     unknown = sorted(document.keys() - {*_OTHER_FIELDS, encoded, plain})
     if unknown:
-        raise _invalid(
+        raise invalid_spec(
             f"reading {source}: {unknown[0]} is not a field of a {document['kind']}",
             f"put plain text under {plain}, and check the indentation",
         )
@@ -112,10 +122,10 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
         }
     except ValueError:
         # The decoder's own message would quote the value, which may be secret.
-        raise _invalid(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
+        raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
     data = decoded | _texts(document, plain, source)
     if document["kind"] == "Secret" and IDENTITY in data:
-        raise _invalid(
+        raise invalid_spec(
             f"reading {source}: a manifest cannot name files of this computer", f"remove the key {IDENTITY}, and pass --key FILE"
         )
     return data
@@ -124,17 +134,13 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
 def _texts(document: Mapping[str, Any], name: str, source: str) -> dict[str, str]:
     texts = document.get(name) or {}
     if not isinstance(texts, dict):
-        raise _invalid(f"reading {source}: {name} must be a map of keys and texts")
+        raise invalid_spec(f"reading {source}: {name} must be a map of keys and texts")
     for key, value in texts.items():
         if value is None:
             print_message(f"warning: {name}.{key} of {source} is empty; a value that begins with # or & needs quotes")
         elif not isinstance(value, str):
-            raise _invalid(
+            raise invalid_spec(
                 f"reading {source}: {name}.{key} is no text",
                 "put the value in quotes, or begin a text of several lines with |",
             )
     return {key: value or "" for key, value in texts.items()}
-
-
-def _invalid(message: str, remedy: str = "") -> TerminalError:
-    return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)

@@ -31,8 +31,13 @@ def read(path: Path, what: str = "") -> str:
 
 def read_documents(path: Path, what: str = "") -> list[Any]:
     """Returns the YAML documents of a file. Raises TerminalError."""
+    return parse_documents(read(path, what), path, what)
+
+
+def parse_documents(text: str, path: Path, what: str = "") -> list[Any]:
+    """Returns the YAML documents in the text of this file. Raises TerminalError."""
     try:
-        return user_yaml.load(read(path, what))
+        return user_yaml.load(text)
     except user_yaml.Unreadable as error:
         raise unreadable(path, what, str(error)) from None
 

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import json
 import logging
+import re
 import shutil
 from collections.abc import Mapping
 from dataclasses import asdict
@@ -31,10 +32,13 @@ from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
+from sealcluster.readers import go_yaml, user_yaml
 
 log = logging.getLogger("sealcluster.cli")
 
 _BEFORE_RUN = "before-run.json"
+_UNICODE_LINE_BREAK = re.compile("[\x85\u2028\u2029]")
+"""Only an escape in double quotes keeps these as they are."""
 _HEADER = "# The SealCluster that was applied last. Edit a copy and `sealcluster apply -f` it; edits here are overwritten.\n"
 
 
@@ -211,14 +215,32 @@ def to_manifest(cluster: SealCluster, status: SealClusterStatus | None = None) -
 
 
 class _Dumper(yaml.SafeDumper):
-    """Writes multi-line strings as blocks."""
+    """Writes scalars so that kubectl and the command line both read them as they were."""
 
 
 def _represent_text(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
-    return dumper.represent_scalar("tag:yaml.org,2002:str", text, style="|" if "\n" in text else None)
+    return dumper.represent_scalar("tag:yaml.org,2002:str", text, style=_style(text))
+
+
+def _style(text: str) -> str | None:
+    """Returns the quotes or the block that a text needs; None leaves the choice to PyYAML."""
+    if _UNICODE_LINE_BREAK.search(text):
+        return '"'
+    if "\n" in text:
+        return "|"
+    is_text_for_kubectl = isinstance(go_yaml.plain_value(text), str)
+    if not is_text_for_kubectl or user_yaml.is_in_typographic_quotes(text):
+        return "'"
+    return None
+
+
+def _represent_float(dumper: yaml.SafeDumper, number: float) -> yaml.Node:
+    """Writes the shortest form of a number. PyYAML's own `1.0e-05` would be read as text under `values`."""
+    return dumper.represent_scalar("tag:yaml.org,2002:float", repr(number))
 
 
 _Dumper.add_representer(str, _represent_text)
+_Dumper.add_representer(float, _represent_float)
 
 
 def to_yaml(document: Mapping[str, Any]) -> str:

@@ -1,0 +1,51 @@
+"""Warns of texts of `valuesFrom` that Helm would read otherwise. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sealcluster.core.digest import digest
+from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.readers import helm_differences, yaml_reader
+from sealcluster.render.cache import SizedCache
+
+_MAX_SIZE = 4 << 20
+_MAX_LINES = 10
+_ENTRY_SIZE = 256
+"""Bytes that the cache needs for a text without findings."""
+_cache: SizedCache[tuple[str, ...]] = SizedCache(1 << 20)
+"""Findings by the digest of their text. Every status needs them."""
+
+
+def value_warnings(view: ObservedCluster) -> Iterator[str]:
+    """Yield a warning for each kind of difference in each text. It names lines, but nothing that stands in them."""
+    entries = [entry for entry in view.spec.images if not entry.is_removed]
+    places = dict.fromkeys(source.place for entry in entries for source in entry.values_from or ())
+    for kind, name, key in places:
+        for finding in _cached_findings(view.config_texts.get((kind, name, key), "")):
+            yield f"the values in the key {key} of {kind} {name}, {finding}"
+
+
+def _cached_findings(text: str) -> tuple[str, ...]:
+    return _cache.get(digest(text), lambda: _findings(text), lambda found: _ENTRY_SIZE + sum(map(len, found)))
+
+
+def _findings(text: str) -> tuple[str, ...]:
+    try:
+        yaml_reader.load_manifests(text, _MAX_SIZE)
+        differences = helm_differences.in_values_file(text)
+    except yaml_reader.UNREADABLE:  # the add-on is refused with this error, so a warning would repeat it
+        return ()
+    lines: dict[str, set[int]] = {}
+    for difference in differences:
+        lines.setdefault(difference.text, set()).add(difference.line)
+    return tuple(f"{_name_lines(sorted(numbers))}: {what}" for what, numbers in lines.items())
+
+
+def _name_lines(numbers: list[int]) -> str:
+    if len(numbers) == 1:
+        return f"line {numbers[0]}"
+    listed = ", ".join(map(str, numbers[:_MAX_LINES]))
+    if len(numbers) > _MAX_LINES:
+        return f"lines {listed} and {len(numbers) - _MAX_LINES} more"
+    return f"lines {listed}"
