@@ -27,7 +27,7 @@ spec:
       knownHostsSecretRef: {name: ops-ssh, key: known_hosts}   # with a @cert-authority line for the host CA
     bastion: {address: bastion.example, user: jump, credentialsSecretRef: {name: bastion-ssh}}
   hosts:
-  - {name: cp-1, address: 10.20.0.11, nodeIP: 10.30.0.11, roles: [control-plane, registry]}
+  - {name: cp-1, address: 10.20.0.11, nodeIP: 10.30.0.11, roles: [control-plane]}
   - {name: cp-2, address: 10.20.0.12, nodeIP: 10.30.0.12, roles: [control-plane]}
   - {name: cp-3, address: 10.20.0.13, nodeIP: 10.30.0.13, roles: [control-plane]}
   - name: gpu-1

@@ -14,7 +14,7 @@ spec:
     credentialsSecretRef: {name: lab-ssh}
     hostKeys: {policy: TrustOnFirstUse}   # lab machines are new: record their keys on the first connection
   hosts:
-  - {name: m1, address: 10.66.0.11, roles: [control-plane, registry]}
+  - {name: m1, address: 10.66.0.11, roles: [control-plane]}
   - {name: m2, address: 10.66.0.12, roles: [control-plane]}
   - {name: m3, address: 10.66.0.13, roles: [control-plane]}
   - {name: m4, address: 10.66.0.14, roles: [worker]}

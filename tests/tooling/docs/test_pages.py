@@ -121,3 +121,11 @@ def test_pages_name_the_current_release() -> None:
     found = [(place(page, text, m.start()), m[1]) for page in pages for text in [page.read_text()] for m in named.finditer(text)]
     assert [(where, release) for where, release in found if release != version] == []
     assert len(found) > 10
+
+
+def test_the_readme_shows_the_minimal_example_and_the_columns_of_kubectl() -> None:
+    readme = (ROOT / "README.md").read_text()
+    _comment, manifest = (ROOT / "examples/minimal.yaml").read_text().split("\n", 1)
+    assert manifest in readme
+    recorded = (ROOT / "hack/demo/recordings/get-ready.txt").read_text().splitlines()[1]
+    assert recorded.split() in [line.split() for line in readme.splitlines()]
