@@ -12,6 +12,7 @@ from labkit.manifests import ROOT
 from sealcluster import api
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.state.records import Records
+from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS, SECRETS
@@ -25,6 +26,7 @@ DIGESTS = {
     "c2999e60": "87983d95b3fd4633227f62a4de6cfa1cfc09ee60efeb287be64c894fba4e5ed1",
     "0dbad1e2": "0f21ba539b4d835a8251e0c723f5fc28325840ecdc9487783980475ca106a867",
     "d2ce2c08": "949e2135c1512d43c0070e2f9c7d4a0962778966626cc5fb1473a733ceed1933",
+    "576c959d": "361cdca4c1fcbd6c193e728f3bc49d6956c0685d5a488d93c84265e5bb386865",
 }
 """Never change one. If a release's file makes a test fail, users of that release have the same file."""
 RELEASES = sorted(path.parent for path in GOLDEN.glob("*/interface.txt"))
@@ -62,6 +64,11 @@ def running_cluster(cli, release):
 
 def steps_since(cli, started):
     return {key[1] for key in cli.environment.model.ledger.starts if key not in started} - {"fence"}
+
+
+def safeguards_of(release):
+    """Returns the step that sets the timer for snapshots and the copy of the records, if the release's cluster has those."""
+    return {"safeguards"} & set((release / "cluster/hosts/machines/a/journal").read_text().split())
 
 
 def test_no_file_of_a_release_was_edited():
@@ -170,7 +177,7 @@ def test_the_operator_takes_up_the_objects_of_a_release(cli, release):
             cli.environment.run(client.patch(resource, metadata["name"], {"spec": {"deletionPolicy": "Reset"}}, "clusters"))
     status = operate(cli, lambda status: is_ready(status) and status["observedGeneration"] == 2)
     assert status["nodes"]["controlPlane"] == status["nodes"]["masters"] == "1/1"
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == safeguards_of(release), "the hosts are from before the pivot, so their timer is removed"
 
 
 @pytest.mark.parametrize("backup", sorted(GOLDEN.glob("*/cluster/backup.age")), ids=lambda path: path.parts[-3])
@@ -180,4 +187,11 @@ def test_a_backup_of_a_release_brings_the_records_back(cli, backup):
     done = cli("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--yes")
     assert done.code == 0, done.err
     assert "nothing to do" in cli("retry", "--password-file", str(cli.password)).err
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == safeguards_of(backup.parents[1]), "the hosts get a copy of the recovered records"
+
+
+def test_a_released_copy_of_the_records_opens_whole_and_needs_no_new_one():
+    text = (ROOT / "tests/golden/formats/576c959d/records.json").read_text()
+    copy = RecordsCopy.loads(text)
+    assert {host.name for host in api.SealCluster.model_validate(copy.cluster).spec.hosts} == copy.state.inventory.keys()
+    assert copy.dumps() == text
