@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TypeVar
 
@@ -22,7 +22,7 @@ from sealcluster.cli.input.pod_network import Network, with_pod_network
 from sealcluster.cli.options import Format, RegistryOptions
 from sealcluster.cli.output import images as output
 from sealcluster.cli.state.settings import Settings
-from sealcluster.core.builtin import Origin, is_built_in
+from sealcluster.core.builtin import ChartScan, Origin, is_built_in, is_chart
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.images import VERSION, ImageInfo, version_numbers
 from sealcluster.core.observed_cluster import ARCHITECTURES
@@ -82,27 +82,57 @@ class ImageWork:
 
         self._save(name, archive, images)
 
-    def bundle(self, texts: Sequence[str], file: Path, upgrade_from: str | None, network: Network | None, add_ons: Sequence[str]) -> None:
+    def bundle(
+        self,
+        texts: Sequence[str],
+        manifest: Path | None,
+        file: Path,
+        upgrade_from: str | None,
+        network: Network | None,
+        add_ons: Sequence[str],
+    ) -> None:
         """Writes all images, and those on the way to the first one, to one archive."""
         if file.suffix != ".tar":
             raise invalid_spec(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
-        refs = with_pod_network([image_reference(text) for text in texts], network, ())
+        content: list[tuple[str, Origin]] = []
+        logins = PullAuth()
+        if manifest is not None:
+            from sealcluster.cli.input.bundle_content import bundle_content  # noqa: PLC0415 - it loads the models and the rules
+
+            content, logins = bundle_content(manifest)
+        if not (content or texts):
+            raise invalid_spec(f"writing {file}: there is no image to bundle", "name images, or a SealCluster with --manifest FILE")
+        listed = [ref for ref, _ in content]
+        refs = with_pod_network([image_reference(text) for text in texts], network, listed)
         if add_ons:
             from sealcluster.cli.input.add_ons import add_on_refs  # noqa: PLC0415 - it loads the models and the rules
 
-            refs += add_on_refs(add_ons, refs)
+            refs += add_on_refs(add_ons, [*listed, *refs])
+        content += [(ref, Origin()) for ref in refs]
 
         async def images(service: ImageService, build: BuildContext) -> Images:
-            steps = await _steps(service, build.auth, refs[0], upgrade_from) if upgrade_from is not None else []
-            found: Images = {}
-            for ref in (*refs, *steps):
-                for name, image in (await export.collect(build, ref, self.architectures, self.recipe)).items():
-                    if not name or found.setdefault(name, image) != image:
-                        problem = f"another image is named {name} too" if name else "its image has no name"
-                        raise invalid_spec(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")
-            return found
+            build = replace(build, auth=PullAuth({**build.auth.auths, **logins.auths}))
+            root, origin = content[0]
+            steps = await _steps(service, build.auth, root, upgrade_from) if upgrade_from is not None else []
+            return await self._collect(build, [*content, *((step, origin) for step in steps)])
 
         self._save(file.name, file, images)
+
+    async def _collect(self, build: BuildContext, content: Sequence[tuple[str, Origin]]) -> Images:
+        """Returns the images of a bundle, and warns of what its charts lack."""
+        found: Images = {}
+        for ref, origin in content:
+            if is_chart(ref):
+                images, warnings = await export.chart(build, ref, self.architectures, origin.scan or ChartScan())
+                found |= images
+                for warning in warnings:
+                    print_message(f"warning: {warning}")
+                continue
+            for name, image in (await export.collect(build, ref, self.architectures, origin.recipe or self.recipe)).items():
+                if not name or found.setdefault(name, image) != image:
+                    problem = f"another image is named {name} too" if name else "its image has no name"
+                    raise invalid_spec(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")
+        return found
 
     def inspect(self, text: str) -> None:
         """Shows an image."""

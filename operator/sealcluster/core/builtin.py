@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import re
+import textwrap
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 
 from sealcluster.api.built_in import NAMES, add_on_sources
 from sealcluster.core.images import ImageInfo, version_numbers
+from sealcluster.core.objects import MAX_TEXT
 
 KUBERNETES = "kubernetes"
 FLANNEL = "flannel"
@@ -19,9 +21,15 @@ RECIPE = "sealcluster.io/recipe"
 """Label of a built-in image with the revision of its recipe."""
 UNPACKED = "sealcluster.io/unpacked"
 """Label of the image of a chart, with the container images that it names but that are not in it."""
+UNCERTAIN = "sealcluster.io/uncertain"
+"""Label of the image of a chart, with the reason why it may need container images of which nothing is known."""
+OTHER_VALUES = "its bundle was written for other values"
+"""One such reason."""
 BUILT_FROM = "built-from.json"
 """File at the root of an image that lists its inputs."""
 
+_NAMES_PER_WARNING = 350
+"""Characters. With its sentence, such a list fits into a warning of the status."""
 _BUILT_IN = re.compile(rf"^({'|'.join(NAMES)})(:[^/@]*)?$")
 
 
@@ -50,6 +58,16 @@ class ChartScan:
     excluded: tuple[str, ...] = ()
     kubernetes: str = ""
     """The version for which the chart is rendered; empty if it is unknown."""
+    release: str = ""
+    """Default: the name of the chart."""
+    namespace: str = ""
+    """Default: the name of the release."""
+    lacks_values: bool = False
+    """True while a Secret or ConfigMap with values is missing. The chart is not rendered then."""
+    settings: str = ""
+    """Digest of what the entry sets, without the content of Secrets; empty if it sets nothing. Bundles name the image with it."""
+    provisional: bool = False
+    """True if the recorded image was uncertain. One that was bundled for these very settings then takes its place."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +121,20 @@ def origin_of(image: ImageInfo, asked: Origin) -> Origin:
     if asked.docker_hub or not (recipe_of(image) or asked.scan):
         return asked
     return Origin(recipe_of(image), {item.source: item.digest for item in inputs_of(image)})
+
+
+def packing_warnings(name: str, image: ImageInfo) -> list[str]:
+    """Return warnings of the container images that the image of a chart lacks. A long list is spread over several."""
+    advice = "if pods need them offline, list them in its chart.images"
+    found = []
+    if why := image.labels.get(UNCERTAIN):
+        remedy = "write one with `sealcluster image bundle --manifest FILE`" if why == OTHER_VALUES else advice
+        found.append(f"{name} may use images that are not packed, because {why}; {remedy}")
+    unpacked = image.labels.get(UNPACKED, "")
+    if len(unpacked) == MAX_TEXT:  # earlier releases cut the list there, and their images never change
+        unpacked += " (the list may be cut off)"
+    lists = textwrap.wrap(unpacked, _NAMES_PER_WARNING, break_long_words=False, break_on_hyphens=False)
+    return found + [f"{name} names images that are not packed; {advice}: {names.rstrip(',')}" for names in lists]
 
 
 def collision(images: Iterable[ImageInfo]) -> str:

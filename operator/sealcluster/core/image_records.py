@@ -6,11 +6,12 @@ A reference keeps the meaning that it had at first use: neither a tag that is pu
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from sealcluster.api.built_in import add_on_name
-from sealcluster.api.images import ClusterImage
-from sealcluster.core.builtin import ChartScan, Origin, inputs_of, is_built_in, is_chart, recipe_of
+from sealcluster.api.images import ChartSettings, ClusterImage
+from sealcluster.core.builtin import UNCERTAIN, ChartScan, Origin, inputs_of, is_built_in, is_chart, recipe_of
 from sealcluster.core.digest import digest
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.state import ImageRecord, StateRecord
@@ -25,14 +26,16 @@ class Request:
     digest: str = ""
     origin: Origin | None = None
     """Only for the name of a built-in image, and for a chart."""
+    recorded_scan: str = ""
+    """For a chart, `ImageRecord.scan` of the record that still holds."""
 
 
-def request_for(state: StateRecord, image: ClusterImage, arch: str) -> Request:
-    """How to ask for an entry of `spec.images`."""
+def request_for(state: StateRecord, image: ClusterImage, arch: str, provisional: str = "") -> Request:
+    """How to ask for an entry of `spec.images`. `provisional` is the `provisional_digest` of a chart."""
     name, ref = str(image.name), str(image.ref)
     record = _record_for(state, image, arch)
     if is_chart(ref):
-        return _chart_request(record, image, arch)
+        return _chart_request([record, state.images.get(name)], image, arch, provisional)
     if is_built_in(ref) and image.recipe is None and _means_docker_hub(state, record, ref):
         return Request(name, ref, state.image_digest(name, ref, arch), Origin(docker_hub=True))
     same_recipe = record is not None and image.recipe in (None, record.recipe)
@@ -46,12 +49,54 @@ def scan_digest(image: ClusterImage) -> str:
     return digest(json.dumps([image.values, image.chart.dump() if image.chart is not None else None], sort_keys=True))
 
 
-def _chart_request(record: ImageRecord | None, image: ClusterImage, arch: str) -> Request:
-    settings = image.chart
-    scan = ChartScan(images=settings.images, excluded=settings.exclude_images) if settings is not None else ChartScan()
-    if record is None or (record.ref, record.scan) != (image.ref, scan_digest(image)):
-        return Request(image.name, image.ref, "", Origin(scan=scan))
-    return Request(image.name, image.ref, record.digests.get(arch, ""), Origin(inputs=record.inputs.get(arch, {}), scan=scan))
+def provisional_digest(image: ClusterImage, texts: Mapping[tuple[str, str, str], str]) -> str:
+    """Return what is recorded in place of `scan_digest` after an uncertain scan. It holds only until a text of `valuesFrom` changes.
+
+    While a text is missing, the result is the beginning that all of them share, so that a lost Secret discards no record.
+    """
+    if not is_chart(image.ref):
+        return ""
+    places = [source.place for source in image.values_from or ()]
+    is_complete = all(place in texts for place in places)
+    content = digest(*(texts[place] for place in places)) if is_complete else ""
+    return f"{scan_digest(image)}+{content}"
+
+
+def chart_scan(image: ClusterImage) -> ChartScan:
+    """Return what chooses the container images of a chart's entry, apart from its values and the version of Kubernetes."""
+    chart = image.chart or ChartSettings()
+    given = [image.values or {}, [source.place for source in image.values_from or ()], chart.images, chart.exclude_images]
+    return ChartScan(
+        images=chart.images,
+        excluded=chart.exclude_images,
+        release=image.name,
+        namespace=chart.namespace or image.name,
+        settings=digest(json.dumps(given, sort_keys=True)) if any(given) else "",
+    )
+
+
+def _chart_request(records: list[ImageRecord | None], image: ClusterImage, arch: str, provisional: str) -> Request:
+    """Return the request for the first of the records that has the entry's settings, or else for a new scan."""
+    known = [record for record in records if record is not None and record.ref == image.ref]
+    final = [record for record in known if record.scan == scan_digest(image)]
+    uncertain = [record for record in known if provisional and record.scan.startswith(provisional)]
+    record = next(iter(final + uncertain), None)
+    if record is None:
+        return Request(image.name, image.ref, "", Origin(scan=chart_scan(image)))
+    origin = Origin(inputs=record.inputs.get(arch, {}), scan=replace(chart_scan(image), provisional=not final))
+    return Request(image.name, image.ref, record.digests.get(arch, ""), origin, record.scan)
+
+
+def scan_to_record(entry: ClusterImage, request: Request, image: ImageInfo, provisional: str) -> str:
+    """Return `ImageRecord.scan` for the image that a request has brought."""
+    if request.origin is None or request.origin.scan is None:
+        return ""
+    if request.origin.scan.lacks_values:
+        return provisional
+    replaces_recorded_image = request.digest not in ("", image.digest)
+    if request.recorded_scan and not replaces_recorded_image:
+        return request.recorded_scan
+    return provisional if UNCERTAIN in image.labels else scan_digest(entry)
 
 
 def step_request(record: ImageRecord | None, rootfs: ImageInfo, ref: str, arch: str) -> Request:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from sealcluster.api import ClusterImage, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import collision, is_built_in, recipe_of
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.image_records import Request, recorded, request_for, scan_digest, step_request
+from sealcluster.core.image_records import Request, provisional_digest, recorded, request_for, scan_to_record, step_request
 from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.state import StateRecord
@@ -18,7 +17,7 @@ from sealcluster.core.upgrade_path import minor, minors_between, next_stage
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.rules.add_on_checks import check_new_cluster
-from sealcluster.rules.add_on_inputs import given_values
+from sealcluster.rules.chart_scans import scan_with_values
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 
@@ -44,8 +43,9 @@ class ImageResolver:
         if desired.spec.pull_secret_refs:
             await self._reference_watch.used(desired.spec)
             auth = await ports.management.pull_auth([str(secret.name) for secret in desired.spec.pull_secret_refs])
-        refs = _references(desired.spec)
-        requests = [request_for(self._observer.state, image, arch) for image in desired.spec.images]
+        texts = dict(self._observer.config_texts)
+        refs = _references(desired.spec, texts)
+        requests = [request_for(self._observer.state, image, arch, provisional_digest(image, texts)) for image in desired.spec.images]
         await ports.images.release(self, keep=_images_in_use(requests, self._observer.state))
 
         async def pull(request: Request) -> ImageInfo:
@@ -62,9 +62,13 @@ class ImageResolver:
             )
 
         infos: list[ImageInfo] = []
+        scans: dict[str, str] = {}
         for entry, request in zip(desired.spec.images, requests, strict=True):
-            infos.append(await pull(self._with_values(request, entry, infos)))
-        if refs != _references(self._observer.desired.spec):
+            complete = self._with_values(request, entry, infos)
+            info = await pull(complete)
+            infos.append(info)
+            scans[info.name] = scan_to_record(entry, complete, info, provisional_digest(entry, texts))
+        if refs != self._current_references():
             return  # the next pass pulls the new images
         if problem := collision(infos):
             remedy = "build one of them with the container image named by digest"
@@ -73,8 +77,8 @@ class ImageResolver:
         stage, between = next_stage(infos, path)
         self._check_rendering(arch, stage)
         if not self._observer.state_store.read_only:
-            await self._observer.state_store.update(lambda state: _with_images(state, desired.spec, arch, infos, path))
-            if refs != _references(self._observer.desired.spec):
+            await self._observer.state_store.update(lambda state: _with_images(state, scans, arch, infos, path))
+            if refs != self._current_references():
                 return
         self._observer.images[arch] = stage
         self._observer.intermediate[arch] = between
@@ -84,6 +88,9 @@ class ImageResolver:
             self._observer.destinations[arch] = destination
         self._observer.image_refs = (*refs, *_path_references(self._observer.state))
         self._observer.check_certificates()  # the version decides which ones hosts need
+
+    def _current_references(self) -> tuple[tuple[str, str], ...]:
+        return _references(self._observer.desired.spec, self._observer.config_texts)
 
     def _check_rendering(self, arch: str, images: tuple[ImageInfo, ...]) -> None:
         """Raise SealError if kubeadm's configuration, or a new cluster's add-ons, cannot be rendered from these images.
@@ -105,9 +112,10 @@ class ImageResolver:
         """Return the request with the values and the Kubernetes version that decide a chart's container images."""
         if request.origin is None or request.origin.scan is None:
             return request
-        values = json.dumps(given_values(self._observer.view({}), entry))
+        if request.digest:  # the container images are chosen, so values that are missing or unreadable are no obstacle
+            return request
         rootfs = _rootfs(earlier)
-        scan = replace(request.origin.scan, values=values, kubernetes=rootfs.version if rootfs else "")
+        scan = scan_with_values(self._observer.view({}), entry, rootfs.version if rootfs else "")
         return replace(request, origin=replace(request.origin, scan=scan))
 
     async def free_content(self) -> None:
@@ -117,7 +125,7 @@ class ImageResolver:
     def forget_outdated(self) -> None:
         """Forget all images if a reference in the spec has changed, or a stage of an upgrade has ended."""
         refs = self._observer.image_refs
-        if refs and refs != (*_references(self._observer.desired.spec), *_path_references(self._observer.state)):
+        if refs and refs != (*self._current_references(), *_path_references(self._observer.state)):
             self._observer.images.clear()
             self._observer.intermediate.clear()
             self._observer.destinations.clear()
@@ -220,14 +228,14 @@ def _require_rootfs(info: ImageInfo, number: str = "") -> None:
     )
 
 
-def _references(spec: SealClusterSpec) -> tuple[tuple[str, str], ...]:
+def _references(spec: SealClusterSpec, texts: Mapping[tuple[str, str, str], str]) -> tuple[tuple[str, str], ...]:
     """Return the name of each image in the spec, with a text of everything that selects its content."""
     references = []
     for image in spec.images:
         if image.recipe:
             references.append((str(image.name), f"{image.ref} recipe {image.recipe}"))
         else:
-            references.append((str(image.name), image.ref + scan_digest(image)))
+            references.append((str(image.name), image.ref + provisional_digest(image, texts)))
     return tuple(references)
 
 
@@ -253,13 +261,12 @@ def _has_recorded_ref(state: StateRecord, info: ImageInfo) -> bool:
 
 def _with_images(
     state: StateRecord,
-    spec: SealClusterSpec,
+    scans: Mapping[str, str],
     arch: str,
     infos: Sequence[ImageInfo],
     path: Sequence[ImageInfo],
 ) -> StateRecord:
     """Return the state record with these images, their upgrade path, and the version at which that path starts."""
-    scans = {entry.name: scan_digest(entry) for entry in spec.images}
     images = {info.name: recorded(state.images.get(info.name), info, arch, scans[info.name]) for info in infos}
     steps = {}
     for info in path:

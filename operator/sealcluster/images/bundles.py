@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
-from sealcluster.core.builtin import is_built_in
+from sealcluster.core.builtin import ChartScan, is_built_in, is_chart
 from sealcluster.core.upgrade_path import newest_patches
 from sealcluster.images.errors import ImageNotFound, InvalidReference
 from sealcluster.images.layers.archive import Archive, find_archive
@@ -32,6 +32,20 @@ def named(images: Iterable[ArchiveReference], ref: str) -> list[ArchiveReference
     return [image for image in images if _full_name(image.image) == _full_name(ref)]
 
 
+def chart_name(ref: str, scan: ChartScan) -> str:
+    """Return the name of a chart's image in a bundle. Other values may need other container images, so they give another name."""
+    return f"{ref}#{scan.release}.{scan.settings[:12]}" if scan.settings else ref
+
+
+def charts(images: Iterable[ArchiveReference], ref: str, scan: ChartScan) -> list[ArchiveReference]:
+    """Return the images of a chart: first those for these settings, then those for an entry of the same name, then the others."""
+
+    def distance(image: ArchiveReference) -> tuple[bool, bool]:
+        return image.image != chart_name(ref, scan), not image.image.startswith(f"{ref}#{scan.release}.")
+
+    return sorted((image for image in images if image.image.partition("#")[0] == ref), key=distance)
+
+
 def patches(images: Iterable[ArchiveReference], ref: str) -> dict[str, ArchiveReference]:
     """Return the newest patch of each minor version among the images of the reference's repository."""
     repository, _, tag = _full_name(ref).partition("@")[0].rpartition(":")
@@ -51,10 +65,12 @@ def patches_beside(ref: ArchiveReference, settings: ImageSettings) -> dict[str, 
 
 
 def lacking(settings: ImageSettings, ref: str, arch: str, digest: str, recipe: int) -> ImageNotFound:
-    """Return the error for a built-in image that none of the archives has. Blocking."""
+    """Return the error for a built-in image or a chart that none of the archives has. Blocking."""
     names = sorted({image.image for image in bundled(settings)})
     wanted = f"for {arch}" + (f" by recipe {recipe}" if recipe else "") + (f" with digest {digest}" if digest else "")
     remedy = f"add an archive that `sealcluster image bundle {ref} --arch {arch}{f' --recipe {recipe}' if recipe else ''}` has written"
+    if is_chart(ref):
+        remedy = f"add an archive that `sealcluster image bundle --manifest FILE --arch {arch}` has written"
     return ImageNotFound(
         f"pulling {ref}: {', '.join(settings.mirror.archives)} has no such image {wanted}; it contains {', '.join(names) or 'no named image'}",
         remedy="keep the archive that the cluster got this image from in the mirror setting" if digest else remedy,

@@ -4,6 +4,7 @@
 
     TerminalError
     ├── InvalidReference      the text is not an image reference
+    │   └── ChartRefused      Helm cannot render a chart
     ├── ImageNotFound         no such repository, tag or file
     ├── ImageAuthFailed       the registry rejects the credentials or requires some
     ├── RegistryUntrusted     the TLS certificate, address or redirect of the registry is not trusted
@@ -27,6 +28,14 @@ class InvalidReference(TerminalError):
     """The text is not an image reference."""
 
     default_reason = Reason.INVALID_SPEC
+
+
+class ChartRefused(InvalidReference):
+    """Helm cannot render a chart. `said` is its own message."""
+
+    def __init__(self, chart: str, said: str, *, remedy: str) -> None:
+        super().__init__(f"rendering {chart}: {said}", remedy=remedy)
+        self.said = said
 
 
 class ImageNotFound(TerminalError):

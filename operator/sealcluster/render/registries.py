@@ -42,8 +42,10 @@ def registry_files(name: str, origin: Server, before: list[Server]) -> dict[str,
 
 
 def _api_url(url: str) -> str:
-    """Return the URL as containerd takes it. A registry's API is always at /v2, so the path of a mirror comes after that."""
+    """Return the URL as containerd takes it. A path that ends in /v2 is the API's own, and any other path comes after /v2."""
     parts = urlsplit(url.rstrip("/"))
     path = "" if parts.path == "/v2" else parts.path.removeprefix("/v2/").lstrip("/")
     root = f"{parts.scheme}://{parts.netloc}"
+    if path.endswith("/v2"):
+        return root + parts.path
     return f"{root}/v2/{path}" if path else root

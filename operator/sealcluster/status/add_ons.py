@@ -1,12 +1,11 @@
-"""The state of each add-on, and the warnings of a cluster. Pure."""
+"""The state of each add-on. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
 from sealcluster.api import AddOnState, AddOnStatus
-from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
-from sealcluster.core.builtin import UNPACKED
+from sealcluster.api.status import MAX_WARNING
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import is_add_on
@@ -14,10 +13,6 @@ from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.rules.add_ons import Verdict, judge_add_on
-from sealcluster.rules.local_volumes import volume_warnings
-from sealcluster.rules.lost_claims import lost_claims
-from sealcluster.rules.rollout.flag_check import unchecked_flags
-from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.status.conditions import shorten
 
 
@@ -46,30 +41,3 @@ def _verdict(view: ClusterView, plan: PhasePlan, image: ImageInfo) -> Verdict:
         return judge_add_on(view, image)
     except TerminalError as error:  # the phase does not plan during a restore
         return Verdict(AddOnState.FAILED, error.message)
-
-
-def warnings(view: ClusterView) -> tuple[str, ...]:
-    """Return what people should know of the cluster although it prevents nothing."""
-    return tuple(shorten(text, MAX_WARNING) for text in (*_warnings(view), *volume_warnings(view)))
-
-
-def status_warnings(view: ClusterView) -> tuple[str, ...]:
-    """Return as many of the warnings as the status has room for."""
-    found = warnings(view)
-    if len(found) <= MAX_WARNINGS:
-        return found
-    return (*found[: MAX_WARNINGS - 1], f"{len(found) - MAX_WARNINGS + 1} more warnings do not fit into the status")
-
-
-def _warnings(view: ClusterView) -> Iterator[str]:
-    yield from removed_apis(view)
-    yield from unchecked_flags(view)
-    yield from lost_claims(view)
-    if view.network.ignored_policy:
-        yield (
-            f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "
-            "add the add-on kube-network-policies, which turns all of them on"
-        )
-    for image in view.applications:
-        if unpacked := image.labels.get(UNPACKED):
-            yield f"{image.name} names images that are not packed; if pods need them offline, list them in its chart.images: {unpacked}"

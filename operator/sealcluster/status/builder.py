@@ -38,7 +38,6 @@ from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.rollout.approval import plan_digest
-from sealcluster.status.add_ons import status_warnings
 from sealcluster.status.clusterfile import clusterfile
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
@@ -46,6 +45,7 @@ from sealcluster.status.newer_recipes import newer_recipes
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
 from sealcluster.status.timeline import advance
+from sealcluster.status.warnings import status_warnings
 
 SHORT = 256
 INT32 = 2**31 - 1

@@ -7,7 +7,7 @@ import pytest
 from sealcluster.core.objects import ObjectId
 from sealcluster.engine.lost_claims import POLL_SECONDS
 from sealcluster.phases.steps.lost_host import LONGEST_WAIT
-from sealcluster.status.add_ons import warnings
+from sealcluster.status.warnings import warnings
 from sim.scaling.test_scale_lost import gone
 from sim.simulate import cluster, simulate
 from simulator.model.lost_nodes import ATTACHMENT, add_attached_pod, held_by

@@ -11,8 +11,8 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import Engine
-from sealcluster.status.add_ons import warnings
 from sealcluster.status.builder import status_of
+from sealcluster.status.warnings import warnings
 from sim.simulate import cluster, rows, simulate
 from simulator import add_ons, specs
 from simulator.model.volumes import add_local_volume

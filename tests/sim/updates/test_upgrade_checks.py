@@ -6,7 +6,7 @@ import pytest
 
 from sealcluster.core.facts import DeprecatedApi
 from sealcluster.engine.deprecated_apis import ASK_AGAIN_SECONDS
-from sealcluster.status.add_ons import warnings
+from sealcluster.status.warnings import warnings
 from sim.simulate import cluster, job_runs, simulate
 from sim.updates.common import Watch, images, versions
 from simulator.model.programs import CRASHING_FLAG, DROPPED_FLAG, DROPPED_GATES

@@ -15,13 +15,20 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from labkit.manifests import manifest
+from sealcluster.api import ClusterImage
 from sealcluster.api.built_in import own_version
 from sealcluster.cli.main import app
+from sealcluster.core.builtin import packing_warnings
+from sealcluster.core.image_records import provisional_digest, recorded, request_for, scan_to_record
 from sealcluster.core.ports import PullAuth
+from sealcluster.core.state import StateRecord
+from sealcluster.images.errors import ImageNotFound
 from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.builders import files, rootfs, sha
+from unit.images.fake_helm import FakeHelm
 from unit.images.upstream import ADD_ON_CONTAINERS, ARCHITECTURES, DOCUMENTS, METALLB_MANIFEST, WHEELS, Upstream
 
 KUBERNETES, FLANNEL = "kubernetes:v1.34.3", "flannel:v0.28.11"
@@ -66,7 +73,7 @@ def image(upstream: Upstream, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
             "SEALCLUSTER_STATE": state,
             "SEALCLUSTER_MIRROR": upstream.url,
             "HOME": str(tmp_path),
-            "PATH": "",
+            "PATH": str(tmp_path / "programs"),
             "REGISTRY_AUTH_FILE": None,
         }
         plain = text or code
@@ -327,3 +334,77 @@ def test_a_second_build_loads_neither_the_engine_nor_the_models_nor_the_http_lib
     done = subprocess.run([*program, *words], capture_output=True, text=True, check=True)
     assert json.loads(done.stdout) == first
     assert not {"aiohttp", "sealcluster.api.spec", "sealcluster.engine"} & set(done.stderr.split())
+
+
+CHART = "chart:https://charts.example/web:1.0.0"
+SHOP = {"name": "shop", "ref": CHART, "values": {"image": "quay.io/acme/web:3", "args": ["--image=acme/solver:1"]}}
+BLOG = {"name": "blog", "ref": CHART, "valuesFrom": [{"secretKeyRef": {"name": "blog", "key": "values"}}], "chart": {"namespace": "web"}}
+BLOG_VALUES = {"kind": "Secret", "metadata": {"name": "blog"}, "stringData": {"values": "{image: 'quay.io/acme/web:4', password: canary}"}}
+
+
+@pytest.fixture
+def helm(upstream: Upstream, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHelm:
+    upstream.add_chart("charts.example", "web", "1.0.0", gzip.compress(files({"web/Chart.yaml": "name: web"})))
+    for tag in "234":
+        upstream.add_container(f"quay.io/acme/web:{tag}")
+    return FakeHelm(tmp_path / "programs", monkeypatch)
+
+
+def manifest_option(entries: list[dict], *documents: dict) -> str:
+    cluster = manifest()
+    cluster["spec"] = {**cluster["spec"], "images": [{"name": "kubernetes", "ref": KUBERNETES, "recipe": 2}, *entries]}
+    Path("cluster.yaml").write_text(yaml.safe_dump_all([cluster, *documents]))
+    return "--manifest=cluster.yaml"
+
+
+class Site:
+    """Resolves entries from bundles alone, and keeps their records as a cluster does."""
+
+    def __init__(self) -> None:
+        self.records = {}
+
+    def takes(self, fields: dict, bundles: str) -> tuple[list[str], bool]:
+        """Return the tags of the container images, and whether the status warns of other values."""
+        entry = ClusterImage.model_validate(fields)
+        provisional = provisional_digest(entry, {})
+        request = request_for(StateRecord("id", images=self.records), entry, "amd64", provisional)
+
+        async def resolve():
+            service = ImageService(ImageSettings(Path.cwd() / "site", archive_directory=Path.cwd(), mirror=Mirror.parse([bundles])))
+            try:
+                return await service.resolve(entry.name, entry.ref, "amd64", PullAuth(), digest=request.digest, origin=request.origin)
+            finally:
+                await service.close()
+
+        info = asyncio.run(resolve())
+        self.records[entry.name] = recorded(None, info, "amd64", scan_to_record(entry, request, info, provisional))
+        return [tag for _, tag in info.registry.tags()], "other values" in " ".join(packing_warnings(entry.name, info))
+
+
+def test_a_bundle_of_a_manifest_serves_each_entry_of_a_chart_with_its_own_values(image, helm: FakeHelm) -> None:
+    printed = image("bundle", manifest_option([SHOP, BLOG], BLOG_VALUES), "--file=site.tar", text=True)
+    assert "warning: shop names images that are not packed" in printed
+    assert "blog chart.tgz --namespace web --values values.json --kube-version v1.34.3" in " ".join(helm.calls[-1]["words"])
+    assert b"canary" not in Path("site.tar").read_bytes()
+    site = Site()
+    assert site.takes({"name": "kubernetes", "ref": KUBERNETES, "recipe": 2}, "site.tar")[0]
+    assert site.takes(SHOP, "site.tar") == (["3"], False)
+    assert site.takes(BLOG, "site.tar") == (["4"], False)
+    assert site.takes({**SHOP, "values": {"replicas": 2}}, "site.tar") == (["3"], True)
+    with pytest.raises(ImageNotFound, match=r"site\.tar has no such image") as raised:
+        site.takes({**SHOP, "ref": CHART.replace("1.0.0", "2.0.0")}, "site.tar")
+    assert "--manifest" in raised.value.remedy
+
+
+def test_a_bundle_that_fits_takes_the_place_of_one_for_other_values(image, helm: FakeHelm) -> None:
+    image("bundle", CHART, "--file=old.tar")
+    image("bundle", manifest_option([SHOP]), "--file=new.tar")
+    site = Site()
+    assert site.takes({"name": "plain", "ref": CHART}, "new.tar,old.tar") == (["2"], False)
+    assert site.takes(SHOP, "old.tar") == (["2"], True)
+    assert site.takes(SHOP, "old.tar,new.tar") == (["3"], False)
+
+
+def test_a_bundle_needs_images_and_all_their_values(image) -> None:
+    assert "--manifest FILE" in image("bundle", "--file=site.tar", code=2)
+    assert "the key values of Secret blog" in image("bundle", manifest_option([BLOG]), "--file=site.tar", code=2)

@@ -7,9 +7,10 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.add_ons import ADD_ON, SUPPORTED_KUBERNETES
-from sealcluster.core.builtin import UNPACKED, ChartScan, Origin, inputs_of, origin_of
+from sealcluster.core.builtin import UNCERTAIN, UNPACKED, ChartScan, Origin, inputs_of, origin_of
 from sealcluster.core.errors import SealError
 from sealcluster.images.assembly import export
+from sealcluster.images.assembly.scan import Findings
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
 from sealcluster.images.mirror import Mirror
 from unit.images.builders import files, sha
@@ -182,3 +183,50 @@ async def test_a_tenant_cannot_name_the_operators_own_machine(upstream, mirrored
     with pytest.raises(SealError, match="is an address of the operator's own machine"):
         await build(replace(mirrored, allow_local_addresses=False), f"chart:{scheme}://{upstream.address}/own/web:1.2.3")
     assert not upstream.requests
+
+
+async def test_an_image_that_is_named_by_the_digest_of_its_index_is_built_again(upstream, mirrored):
+    origin = scanning({"image": f"{WEB}@{upstream.add_container(WEB)}"})
+    first = await build(mirrored, INDEXED, origin=origin)
+    assert await build(mirrored, INDEXED, "empty", digest=first.digest, origin=origin_of(first, origin)) == first
+
+
+async def test_a_chart_without_its_values_is_not_rendered_and_can_be_built_again(mirrored, helm):
+    origin = scanning(lacks_values=True)
+    first = await build(mirrored, INDEXED, origin=origin)
+    assert (helm.calls, tags(first)) == ([], [])
+    assert "is missing" in first.labels[UNCERTAIN]
+    assert await build(mirrored, INDEXED, "empty", digest=first.digest, origin=origin_of(first, origin)) == first
+    assert tags(await build(mirrored, INDEXED, origin=scanning())) == ["acme/web:2"]
+
+
+async def test_hundreds_of_unpacked_images_are_named_and_the_rest_is_counted(mirrored):
+    names = [f"registry.example/storage-system/csi-sidecar-{number}:v4.12.0" for number in range(400)]
+    info = await build(mirrored, INDEXED, origin=scanning({"args": names}))
+    *listed, rest = info.labels[UNPACKED].split(", ")
+    assert (listed, rest) == (names[:289], "and 111 more")
+    assert info.labels[UNPACKED] in origin_of(info, scanning()).inputs.values()
+
+
+async def test_a_container_image_that_cannot_be_pulled_names_the_way_around(mirrored):
+    with pytest.raises(ImageNotFound, match="acme/web:9") as raised:
+        await build(mirrored, INDEXED, origin=scanning({"image": "quay.io/acme/web:9"}))
+    assert "chart.excludeImages" in raised.value.remedy
+
+
+@pytest.mark.parametrize(
+    ("document", "mentioned"),
+    [
+        ("spec: {imageName: 'postgres:16'}", ["postgres:16"]),
+        ("spec: {sidecarImages: [acme/a, acme/b]}", ["acme/a", "acme/b"]),
+        ("spec: {image: {registry: quay.io, repository: acme/web, tag: 2}}", [WEB]),
+        (f"spec: {{runner: '{WEB}'}}", [WEB]),
+        ("env: [{name: OPERATOR_IMAGE_NAME, value: 'acme/a:1'}]", ["acme/a:1"]),
+        ("spec: {imagePullPolicy: always, imageName: '', pullImage: 'true', url: 'https://a.example/b:1'}", []),
+        ("{kind: Secret, stringData: {imageName: password}}", []),
+    ],
+)
+def test_images_in_other_fields_are_noticed(document, mentioned):
+    findings = Findings()
+    findings.scan(document, "a file")
+    assert (findings.containers, list(findings.others)) == ({}, mentioned)

@@ -48,6 +48,7 @@ def test_each_server_has_only_its_own_login_and_authority_and_keeps_its_place():
         ("https://m.example/v2/", "https://m.example", False),
         ("https://m.example/hub/", "https://m.example/v2/hub", True),
         ("https://m.example/v2/hub", "https://m.example/v2/hub", True),
+        ("https://m.example/repository/hub/v2/", "https://m.example/repository/hub/v2", True),
         ("https://m.example/v2hub", "https://m.example/v2/v2hub", True),
     ],
 )

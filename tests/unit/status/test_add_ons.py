@@ -8,14 +8,16 @@ from labkit.live_page import NOW
 from labkit.manifests import manifest
 from sealcluster.api import AddOnState, AddOnStatus, SealClusterStatus
 from sealcluster.cli.output.status_tree import StatusView, lines
-from sealcluster.core.builtin import UNPACKED
+from sealcluster.core.builtin import UNCERTAIN, UNPACKED
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.pod_network import NetworkVerdict
-from sealcluster.status.add_ons import warnings
 from sealcluster.status.conditions import moment
 from sealcluster.status.display import Tone
+from sealcluster.status.warnings import warnings
 from sealcluster.ui.rendering import render
 from sealcluster.ui.view import Cluster
+from sim.add_ons.common import having
+from simulator.add_ons import entry
 from unit.core.views import view
 
 STATUS = SealClusterStatus(
@@ -55,6 +57,17 @@ def test_images_that_a_chart_only_names_are_a_warning():
     assert warnings(view(images={"amd64": (replace(chart, labels={UNPACKED: ""}),)})) == ()
 
 
+def test_a_long_list_of_unpacked_images_is_spread_over_warnings():
+    names = [f"registry.example/storage-system/csi-sidecar-{number}:v4.12.0" for number in range(30)]
+    labels = {UNPACKED: ", ".join(names), UNCERTAIN: "it looks objects up"}
+    chart = ImageInfo("chart:oci://registry.example/web:1", "w" * 63, "sha256:0", "amd64", "application", labels=labels)
+    doubt, *lists = warnings(view(images={"amd64": (chart,)}))
+    assert "may use images that are not packed, because it looks objects up" in doubt
+    assert [name for text in lists for name in text.partition("chart.images: ")[2].split(", ")] == names
+    of_earlier_release = replace(chart, labels={UNPACKED: labels[UNPACKED][:300]})
+    assert warnings(view(images={"amd64": (of_earlier_release,)}))[-1].endswith("(the list may be cut off)")
+
+
 def test_the_page_shows_warnings_and_add_ons_as_text():
     cluster = Cluster("team", "demo", "1", {**manifest(), "status": STATUS.dump()})
     assert [(each.title, each.tone) for each in cluster.add_ons] == [("local-path", Tone.GOOD), ("traefik", Tone.BAD), ("web", Tone.BUSY)]
@@ -62,3 +75,9 @@ def test_the_page_shows_warnings_and_add_ons_as_text():
     assert '<section id="add-ons">' in page
     assert escape("the pod <b> keeps crashing") in page
     assert escape("nothing enforces <i>") in page
+
+
+def test_values_that_helm_would_read_otherwise_are_a_warning():
+    spec = having(entry("shop", valuesFrom=[{"secretKeyRef": {"name": "shop", "key": "values"}}]))
+    (warning,) = warnings(view(spec, config_texts={("Secret", "shop", "values"): "debug: n"}))
+    assert "a boolean for Helm" in warning

@@ -67,12 +67,18 @@ def build(
 
 def bundle(
     ctx: typer.Context,
-    images: Annotated[list[str], typer.Argument(metavar="IMAGE", help="Cluster images as for `run`, the root file system first.")],
     file: Annotated[Path, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write. Its name ends in .tar.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
     common: CommonOptions,
+    images: Annotated[
+        list[str] | None, typer.Argument(metavar="IMAGE", help="Cluster images as for `run`, the root file system first.")
+    ] = None,
+    manifest: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", allow_dash=True, help="Take the images of this SealCluster, and pack its charts with their values."),
+    ] = None,
     upgrade_from: Annotated[
         str | None, typer.Option(metavar="VERSION", help="Oldest version in the cluster. Adds the minor versions in between.")
     ] = None,
@@ -85,7 +91,7 @@ def bundle(
 
     At a site without internet, pass the archive to --mirror. The references in the cluster's spec stay the same.
     """
-    _work(ctx, options, registries, output, common).bundle(images, file, upgrade_from, network, add_ons or ())
+    _work(ctx, options, registries, output, common).bundle(images or (), manifest, file, upgrade_from, network, add_ons or ())
 
 
 def inspect(

@@ -10,8 +10,8 @@ from sealcluster.cli.output.newer_recipes import recipe_lines
 from sealcluster.cli.remedies import in_commands
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
-from sealcluster.status.add_ons import warnings
 from sealcluster.status.newer_recipes import newer_recipes
+from sealcluster.status.warnings import warnings
 
 
 def steps(report: Report) -> list[Action]:

@@ -16,7 +16,7 @@ from sealcluster.core.plan import Problem, host_of_queue
 from sealcluster.engine import Report
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.host_removal import differences
-from sealcluster.status.add_ons import warnings
+from sealcluster.status.warnings import warnings
 
 OUTPUT_LINES = 5
 """Last lines of a failed step's output that are shown. `status` and the log show more."""

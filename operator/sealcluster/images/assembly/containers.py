@@ -73,7 +73,8 @@ async def find_containers(build: BuildContext, references: Sequence[str], arch: 
 
 async def find_container(build: BuildContext, ref: RegistryReference, arch: str, pin: str = "") -> Container:
     """Return one image without pulling its layers."""
-    wanted, what = pin or ref.tag_or_digest, str(ref)
+    # A pin names the manifest alone. Hosts also ask for the index that the digest of a reference may name.
+    wanted, what = ref.digest or pin or ref.tag, str(ref)
     documents: list[Descriptor] = []
     platform_known = bool(pin)
     for _ in range(_INDEX_DEPTH):
@@ -83,7 +84,7 @@ async def find_container(build: BuildContext, ref: RegistryReference, arch: str,
             if not pin:
                 raise
             raise ImageNotFound(
-                f"pulling {what}: this cluster was built with {pin}, which the source does not have any more",
+                f"pulling {what}: this cluster was built with {wanted}, which the source does not have any more",
                 remedy="put that image into a mirror; or ask for another version or recipe in spec.images, which updates the hosts",
             ) from error
         document = load_json(data, f"the manifest of {what}")

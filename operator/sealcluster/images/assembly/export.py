@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from sealcluster.core.builtin import Origin, is_built_in, is_chart
+from sealcluster.core.builtin import ChartScan, Origin, is_built_in, is_chart, packing_warnings
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly.archive_writer import StoredImage, stored_image, write_archive
@@ -15,6 +15,7 @@ from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.containers import find_container, pull_containers
 from sealcluster.images.builtin.builder import built_in_image
 from sealcluster.images.builtin.recipe import revision_up_to
+from sealcluster.images.bundles import chart_name
 from sealcluster.images.errors import ArchMismatch, ImageCorrupt, InvalidReference
 from sealcluster.images.layers.archive import Archive, find_archive, uncompressed
 from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, load_json, parse_manifest
@@ -51,14 +52,21 @@ async def collect(build: BuildContext, ref: str, architectures: Sequence[str], r
     if is_built_in(ref):
         return {ref: await built_in(build, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref))}
     if is_chart(ref):
-        from sealcluster.images.assembly.chart import build_chart  # noqa: PLC0415 - it loads the models, which built-in images do without
-
-        wanted = architectures or ARCHITECTURES[:1]
-        return {ref: {arch: await assembled(build, await build_chart(build, ref, arch, Origin())) for arch in wanted}}
+        images, _ = await chart(build, ref, architectures, ChartScan())
+        return images
     reference = parse_reference(ref)
     if isinstance(reference, ArchiveReference):
         return await build.run(_from_archive, build, reference, architectures)
     return {ref: {arch: await _from_registry(build, reference, arch) for arch in architectures or ARCHITECTURES[:1]}}
+
+
+async def chart(build: BuildContext, ref: str, architectures: Sequence[str], scan: ChartScan) -> tuple[Images, list[str]]:
+    """Return the image of a chart under its name in a bundle, and warnings of the container images that it lacks."""
+    from sealcluster.images.assembly.chart import build_chart  # noqa: PLC0415 - it loads the models, which built-in images do without
+
+    infos = [await build_chart(build, ref, arch, Origin(scan=scan)) for arch in architectures or ARCHITECTURES[:1]]
+    images = {info.arch: await assembled(build, info) for info in infos}
+    return {chart_name(ref, scan): images}, packing_warnings(scan.release or ref, infos[0])
 
 
 async def built_in(build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0) -> dict[str, StoredImage]:

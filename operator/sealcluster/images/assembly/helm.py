@@ -7,7 +7,8 @@ import os
 import platform
 import shutil
 import sys
-from collections.abc import AsyncIterator
+import textwrap
+from collections.abc import AsyncIterator, Sequence
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -16,7 +17,7 @@ from sealcluster.core.add_ons import Chart
 from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.assembly.files import fetch_programs
 from sealcluster.images.builtin.recipe import load_recipe
-from sealcluster.images.errors import InvalidReference
+from sealcluster.images.errors import ChartRefused, InvalidReference
 
 _KUBERNETES = "v1.37.0"
 """The version that charts are rendered for. Helm's own default is older than many charts allow."""
@@ -41,9 +42,9 @@ async def helm_program(build: BuildContext) -> AsyncIterator[str]:
         yield str(program.absolute())
 
 
-async def render_chart(helm: str, directory: Path, chart: Chart, kubernetes: str = "") -> str:
+async def render_chart(helm: str, directory: Path, chart: Chart, kubernetes: str = "", options: Sequence[str] = ()) -> str:
     """Return the manifests of a chart, with its hooks and without its tests. Helm gets no credentials of this process."""
-    command = [helm, "template", *chart.arguments, "--kube-version", kubernetes or _KUBERNETES, "--skip-tests"]
+    command = [helm, "template", *chart.arguments, "--kube-version", kubernetes or _KUBERNETES, "--skip-tests", *options]
     pipe, env = asyncio.subprocess.PIPE, {name: os.environ[name] for name in ("PATH", "HOME") if name in os.environ}
     process = await asyncio.create_subprocess_exec(
         *command, cwd=directory, env=env, stdin=asyncio.subprocess.DEVNULL, stdout=pipe, stderr=pipe
@@ -57,8 +58,11 @@ async def render_chart(helm: str, directory: Path, chart: Chart, kubernetes: str
             process.kill()
             await process.wait()
     if process.returncode:
-        raise InvalidReference(
-            f"rendering {directory / chart.path}: {' '.join(errors.decode(errors='replace').split())[:600]}",
+        said = errors.decode(errors="replace")
+        start = max(said.find("Error: "), 0)  # warnings come before the cause, and can be long
+        raise ChartRefused(
+            str(directory / chart.path),
+            textwrap.shorten(said[start:], 600, placeholder=" …"),
             remedy=f"correct the chart or its values, which in a directory are in charts/{chart.release}.values.yaml",
         )
     return out.decode(errors="replace")

@@ -23,8 +23,9 @@ _WITH_REGISTRY = re.compile(
 )
 """A reference that is unmistakable anywhere in a text."""
 _REFERENCE = rf"{_NAME}(?::[0-9]{{1,5}}(?=/))?(?:/{_NAME}){{0,8}}{_VERSION}?"
-_AFTER_KEY = re.compile(rf"""(?i:image)["']? {{0,8}}[=: ] {{0,8}}["']?({_REFERENCE})(?=["'\s,}}]|$)""")
-"""A reference after a flag, variable or key whose name ends in `image`."""
+_IMAGE_KEY = r"(?i:image(?:[-_]?(?:name|ref|reference))?)"
+_AFTER_KEY = re.compile(rf"""{_IMAGE_KEY}["']? {{0,8}}[=: ] {{0,8}}["']?({_REFERENCE})(?=["'\s,}}]|$)""")
+"""A reference after a flag, variable or key whose name ends in `image`, `imageName` or the like."""
 _NO_IMAGES = ("true", "false", "null")
 
 
@@ -35,13 +36,13 @@ class Findings:
     containers: dict[str, str] = field(default_factory=dict)
     """Those of containers and of image volumes."""
     others: dict[str, str] = field(default_factory=dict)
-    """Those in other fields named `image`, and in flags, variables and ConfigMaps. An operator may start them, or they may name something
+    """Those in other fields, such as `imageName`, and in flags, variables and ConfigMaps. An operator may start them, or they may name something
     else, such as a virtual machine's disk."""
 
     def scan(self, text: str, file: str) -> None:
         """Add the images in a stream of YAML documents."""
         for document in documents_of(text, file):
-            if field_at(document, "kind") == DEFINITION:
+            if field_at(document, "kind") in (DEFINITION, "Secret"):  # warnings must not quote a Secret
                 continue
             for image, certain in _images(document, ""):
                 (self.containers if certain else self.others).setdefault(image, file)
@@ -54,6 +55,14 @@ class Findings:
         for change in changes:
             if isinstance(change, dict):
                 self.containers = {_renamed(image, change): file for image, file in self.containers.items()}
+
+    def doubt_invalid(self) -> None:
+        """Count images of containers as only mentioned if they are no references, as when a part of them comes from the cluster."""
+        for text in list(self.containers):
+            try:
+                container_reference(text)
+            except InvalidReference:
+                self.others[text] = self.containers.pop(text)
 
     def references(self, listed: Sequence[str], excluded: Sequence[str], own_registry: str) -> tuple[list[str], dict[str, str]]:
         """Return the images to pack, and those that a site without internet would lack, each with its file."""
@@ -89,6 +98,8 @@ def documents_of(text: str, file: str) -> list[object]:
 
 def _images(value: object, parent: str) -> Iterator[tuple[str, bool]]:
     """Every image below the value, and whether a kubelet pulls it. `parent`: the key of the value, or of the list that it is in."""
+    if image := _named_in_field(parent, value):
+        yield image, False
     if isinstance(value, list):
         if parent in ("args", "command"):
             yield from ((image, False) for image in _mentions(" ".join(map(str, value))))
@@ -105,6 +116,22 @@ def _images(value: object, parent: str) -> Iterator[tuple[str, bool]]:
             yield item.strip(), parent in _CONTAINER_LISTS
         elif item and (parent, key) == ("image", "reference"):
             yield item.strip(), True
+        else:
+            yield from _images(item, str(key))
+
+
+def _named_in_field(key: str, value: object) -> str:
+    """Return the image that a field seems to name, by its key or by the form of its value; empty if it names none."""
+    is_image_key = re.search(rf"{_IMAGE_KEY}s?$", key) is not None
+    match value:
+        case {"repository": str(repository)} if is_image_key and repository:
+            name = "/".join(str(part) for part in (field_at(value, "registry"), repository) if part)
+            tag = field_at(value, "tag")
+            return f"{name}:{tag}" if tag else name
+        case str() if value not in (*_NO_IMAGES, _PLACEHOLDER):
+            form = _REFERENCE if is_image_key else _WITH_REGISTRY.pattern
+            return value if re.fullmatch(form, value) else ""
+    return ""
 
 
 def _is_for_windows(pod: Mapping[str, object]) -> bool:

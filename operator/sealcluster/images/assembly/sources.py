@@ -6,7 +6,7 @@ import copy
 import re
 from collections.abc import Iterator
 from concurrent.futures import Executor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -17,7 +17,7 @@ from sealcluster.images.manifest import Descriptor
 from sealcluster.images.mirror import REMEDY, Mirror, Server
 from sealcluster.images.progress import OnBytes
 from sealcluster.images.reference import RegistryReference
-from sealcluster.images.registry.credentials import Login, credentials_for
+from sealcluster.images.registry.credentials import Login, credentials_for, credentials_for_url
 from sealcluster.images.registry.lazy import LazyClient
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store.content import ContentStore
@@ -25,7 +25,7 @@ from sealcluster.images.store.content import ContentStore
 if TYPE_CHECKING:
     from sealcluster.images.registry.client import RegistryClient
 
-_URL = re.compile(r"(https?)://([-a-zA-Z0-9.]+(?::[0-9]{1,5})?)/((?!.*(?:\.\.|%2[eE]))[!-~]+)")
+_URL = re.compile(r"(https?)://([-a-zA-Z0-9._]+(?::[0-9]{1,5})?)/((?![^?]*(?:\.\.|%2[eE]))[!-~]+)")
 _CHECKSUM = re.compile(r"([0-9a-fA-F]{64})(?:[ \t]+\*?(\S+))?")
 
 
@@ -55,21 +55,37 @@ class Sources:
     def _client_for(self, host: str) -> RegistryClient:
         return self._guarded() if self._for_users and self.mirror.server(host) is None else self._client()
 
-    async def read_url(self, url: str, auth: PullAuth, limit: int) -> bytes:
-        """Return a file of at most `limit` bytes that a user has named. The logins of registries apply."""
-        parts = _URL.fullmatch(url)
+    async def read_url(self, url: str, auth: PullAuth, limit: int, index: str = "") -> bytes:
+        """Return a file of at most `limit` bytes that a user has named. The logins of registries apply.
+
+        `index` is the URL of the list that names the file. Its login serves for all files of the same server.
+        """
+        parts, what = _URL.fullmatch(url), url.partition("?")[0]  # a query may be a token
         if parts is None:
-            raise InvalidReference(f"pulling {url[:200]!a}: it is no plain URL of a file")
+            raise InvalidReference(f"pulling {what[:200]!a}: it is no plain URL of a file")
         scheme, host, path = parts.groups()
         there, login = self._place(f"{host}/{path}")
         if self.mirror.server(host) is None:
             if scheme == "http" and host not in self._plain_http:
                 raise InvalidReference(
-                    f"pulling {url}: it is not encrypted", remedy="use https://, or allow plain HTTP for this host as for a registry"
+                    f"pulling {what}: it is not encrypted", remedy="use https://, or allow plain HTTP for this host as for a registry"
                 )
-            there, login = url, Login(host, path, credentials_for(auth.auths, RegistryReference(host, path)))
+            credentials = credentials_for_url(auth.auths, url)
+            if index.startswith(f"{scheme}://{host}/"):
+                credentials = credentials or credentials_for_url(auth.auths, index)
+            there, login = url, Login(host, path, credentials)
+        client = self._client_for(host)
+        loses_encryption = index.startswith("https:") and scheme == "http"
         with self._explained_file(f"{host}/{path}"):
-            return await self._client_for(host).read(there, login, url, limit)
+            if login.credentials is None or loses_encryption:
+                return await client.read(there, login, what, limit)
+            try:
+                return await client.read(there, replace(login, unasked=True), what, limit)
+            except (ImageAuthFailed, ImageNotFound):
+                # A public repository may refuse the login of a registry on the same host. If it is not public, the first error counts.
+                with suppress(ImageAuthFailed, ImageNotFound):
+                    return await client.read(there, replace(login, credentials=None), what, limit)
+                raise
 
     def without_mirror(self) -> Sources:
         """Return sources that use the same connections, but no mirror."""
@@ -155,7 +171,10 @@ class Sources:
             with self._explained(address.partition("/")[0]):
                 yield
         except ImageNotFound as error:
-            raise ImageNotFound(error.message.replace("no such image", "no such file"), remedy=error.remedy) from None
+            remedy = error.remedy
+            if self.mirror.server(address.partition("/")[0]) is None:
+                remedy = "check the address and the version; a private server may also answer so if its login is missing or wrong"
+            raise ImageNotFound(error.message.replace("no such image", "no such file"), remedy=remedy) from None
 
     @contextmanager
     def _explained(self, host: str) -> Iterator[None]:
@@ -168,6 +187,8 @@ class Sources:
 
     def _remedy(self, error: SealError, host: str) -> str:
         server = self.mirror.server(host)
+        if isinstance(error, RegistryUnavailable) and error.remedy:  # the cause is known, and it is not the way to the server
+            return error.remedy
         if server is None and isinstance(error, RegistryUnavailable):
             return f"if {host} cannot be reached from here, set a proxy, or {REMEDY}"
         if server is None:

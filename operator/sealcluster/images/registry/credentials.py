@@ -32,6 +32,8 @@ class Login:
     host: str
     repository: str
     credentials: tuple[str, str] | None = field(default=None, repr=False)
+    unasked: bool = False
+    """True to send the credentials with the first request, as Helm does: private repositories may answer 404 to strangers."""
 
     @property
     def basic(self) -> str | None:
@@ -72,6 +74,15 @@ def credentials_for(auths: Mapping[str, tuple[str, str]], ref: RegistryReference
         if f"{ref.registry}/{ref.repository}/".startswith(f"{prefix}/") and (best is None or len(prefix) > best[0]):
             best = len(prefix), value
     return best[1] if best else None
+
+
+def credentials_for_url(auths: Mapping[str, tuple[str, str]], url: str) -> tuple[str, str] | None:
+    """Return user and password for a file. The default port may be written or left out, in the URL and in the keys."""
+    scheme, _, address = url.partition("://")
+    server, _, path = address.partition("/")
+    port = ":443" if scheme == "https" else ":80"
+    host = server.lower().removesuffix(port)
+    return credentials_for(auths, RegistryReference(host, path)) or credentials_for(auths, RegistryReference(host + port, path))
 
 
 def _normalized(key: str) -> str:

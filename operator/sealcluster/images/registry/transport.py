@@ -15,6 +15,7 @@ from yarl import URL
 
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable, RegistryUntrusted
 from sealcluster.images.manifest import load_json
+from sealcluster.images.mirror import REMEDY as MIRROR_REMEDY
 from sealcluster.images.registry.addresses import LocalAddressBlocked, bypasses_proxy, is_listed, is_local_address, open_remote_socket
 from sealcluster.images.registry.credentials import Challenge, Login, parse_challenges
 from sealcluster.images.settings import ImageSettings
@@ -102,12 +103,12 @@ class Transport:
     async def _send(
         self, method: str, url: URL, login: Login, headers: Mapping[str, str], what: str, body: bytes | Path | None
     ) -> aiohttp.ClientResponse:
-        authorization, origin = self._authorization(login), url.origin()
+        authorization, origin = self._authorization(login), _origin(url)
         if not is_listed(url, (login.host,)):
             authorization = None  # a registry has named another host for an upload
         for _ in range(_REDIRECTS + 1):
             sent = dict(headers)
-            if authorization and url.origin() == origin:
+            if authorization and _origin(url) == origin:
                 sent["Authorization"] = authorization  # never to the target of a redirect
             with body.open("rb") if isinstance(body, Path) else nullcontext(body) as data:
                 session = self._session(url, login)
@@ -141,7 +142,9 @@ class Transport:
 
     def _authorization(self, login: Login) -> str | None:
         value, expires = self._tokens.get(login.key, ("", 0.0))
-        return value if time.monotonic() < expires else None
+        if time.monotonic() < expires:
+            return value
+        return login.basic if login.unasked else None
 
     def _proxy(self, url: URL) -> str | None:
         if not self._settings.proxy or bypasses_proxy(url.host or "", url.port, self._settings.no_proxy):
@@ -169,9 +172,7 @@ class Transport:
             if response.status in (400, 401, 403):
                 raise self._auth_error(login, what)
             if response.status != 200:
-                raise RegistryUnavailable(
-                    f"pulling {what}: the token service {realm.host} returned status {response.status}", delay=_delay(response)
-                )
+                raise _unavailable(f"pulling {what}: the token service {realm.host} returned status {response.status}", response)
             document = load_json(await read_capped(response, _MAX_TOKEN, what), f"the token for {what}")
         token, lifetime = document.get("token") or document.get("access_token"), document.get("expires_in")
         if not isinstance(token, str) or not token.isascii() or not token.isprintable():
@@ -193,10 +194,12 @@ class Transport:
         status = f"{response.status}" + (f" {code[1].decode()}" if code else "")
         if response.status in (401, 403):
             return self._auth_error(login, what)
+        if response.status == 407:
+            return _proxy_refusal(what, login.host, response.status)
         if response.status == 404:
             return ImageNotFound(f"pulling {what}: {login.host} has no such image ({status})", remedy="check the name and the tag")
         if response.status in (408, 425, 429) or response.status >= 500:
-            return RegistryUnavailable(f"pulling {what}: {login.host} returned status {status}", delay=_delay(response))
+            return _unavailable(f"pulling {what}: {login.host} returned status {status}", response)
         return ImageNotFound(f"pulling {what}: {login.host} returned status {status}", remedy="check that this is an image registry")
 
 
@@ -213,13 +216,18 @@ class _TranslateErrors:
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if isinstance(error, aiohttp.ClientConnectorError) and isinstance(error.os_error, LocalAddressBlocked):
             raise _local_address_refused(self._what, error.host) from None
+        if isinstance(error, aiohttp.ClientHttpProxyError):
+            raise _proxy_refusal(self._what, self._host, error.status) from None
+        if isinstance(error, aiohttp.ClientProxyConnectionError):
+            message = f"pulling {self._what}: the proxy {error.host}:{error.port} cannot be reached: {_cause(error)}"
+            raise RegistryUnavailable(message, remedy="check that the proxy runs, and that its URL is right") from None
         if isinstance(error, aiohttp.ClientConnectorCertificateError):
             raise RegistryUntrusted(
                 f"pulling {self._what}: the certificate of {self._host} is not trusted: {error.certificate_error}",
                 remedy="add the registry's CA to the operator's extra CA certificates",
             ) from None
         if isinstance(error, aiohttp.ClientSSLError):
-            remedy = "if the registry uses plain HTTP, allow it for this host in the operator's settings"
+            remedy = "if the registry uses plain HTTP, allow it for this host in the operator's settings; for a mirror, write http://"
             raise RegistryUnavailable(f"pulling {self._what}: the TLS handshake with {self._host} failed", remedy=remedy) from None
         if isinstance(error, aiohttp.InvalidURL):
             raise ImageCorrupt(f"pulling {self._what}: {self._host} sent an invalid URL") from None
@@ -250,7 +258,30 @@ def _local_address_refused(what: str, host: str) -> RegistryUntrusted:
     )
 
 
+def _origin(url: URL) -> tuple[str, str, int | None]:
+    return url.scheme, (url.host or "").lower(), url.port
+
+
+def _proxy_refusal(what: str, host: str, status: int) -> RegistryUnavailable:
+    remedy = f"let the proxy reach {host} and the sites that it redirects to, or {MIRROR_REMEDY}"
+    if status == 407:
+        remedy = "check user and password in the proxy's URL"
+    return RegistryUnavailable(f"pulling {what}: the proxy refuses the connection to {host} with status {status}", remedy=remedy)
+
+
+def _unavailable(message: str, response: aiohttp.ClientResponse) -> RegistryUnavailable:
+    """Return the error for a server that answers, but does not deliver now."""
+    remedy = "the server answers, but has a fault: try again later, or tell those who run it"
+    if response.status == 429:
+        remedy = f"the server's rate limit is used up: wait, add a login for it to spec.pullSecretRefs, or {MIRROR_REMEDY}"
+    return RegistryUnavailable(message, delay=_delay(response), remedy=remedy)
+
+
 def _cause(error: BaseException) -> str:
+    if isinstance(error, aiohttp.ClientResponseError):  # its text has a whole URL, which may be the proxy's with its password
+        return "the answer is not valid HTTP"
+    if isinstance(error, aiohttp.ClientConnectorDNSError):  # the name may be that of the proxy, or of a redirect
+        return f"the name {error.host} cannot be resolved"
     reason = getattr(error, "os_error", None)
     return str(reason or error or type(error).__name__)[:200]
 

@@ -1,0 +1,28 @@
+"""What chooses the container images of a chart's entry, for a cluster and for a bundle alike. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+
+from sealcluster.api import ClusterImage
+from sealcluster.core.builtin import ChartScan
+from sealcluster.core.image_records import chart_scan
+from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.rules.add_on_inputs import given_values
+
+
+def scan_with_values(view: ObservedCluster, entry: ClusterImage, kubernetes: str) -> ChartScan:
+    """Return the scan of an entry with all its values. Raises TerminalError if a referenced text is not a YAML map."""
+    scan = replace(chart_scan(entry), kubernetes=kubernetes)
+    if missing_values(view, entry):
+        return replace(scan, lacks_values=True)
+    # Helm reads JSON as YAML, which refuses an emoji that is escaped, and some control characters that are not.
+    text = json.dumps(given_values(view, entry), ensure_ascii=False)
+    return replace(scan, values=re.sub(r"[\x7f-\uffff]", lambda found: f"\\u{ord(found[0]):04x}", text))
+
+
+def missing_values(view: ObservedCluster, entry: ClusterImage) -> list[tuple[str, str, str]]:
+    """Return kind, name and key of each text in the entry's `valuesFrom` that is not known."""
+    return [source.place for source in entry.values_from or () if source.place not in view.config_texts]

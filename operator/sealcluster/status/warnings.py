@@ -1,0 +1,45 @@
+"""The warnings of a cluster. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
+from sealcluster.core.builtin import packing_warnings
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.local_volumes import volume_warnings
+from sealcluster.rules.lost_claims import lost_claims
+from sealcluster.rules.rollout.flag_check import unchecked_flags
+from sealcluster.rules.rollout.removed_apis import removed_apis
+from sealcluster.status.conditions import shorten
+from sealcluster.status.value_warnings import value_warnings
+
+
+def warnings(view: ClusterView) -> tuple[str, ...]:
+    """Return what people should know of the cluster although it prevents nothing."""
+    return tuple(shorten(text, MAX_WARNING) for text in _warnings(view))
+
+
+def status_warnings(view: ClusterView) -> tuple[str, ...]:
+    """Return as many of the warnings as the status has room for."""
+    found = warnings(view)
+    if len(found) <= MAX_WARNINGS:
+        return found
+    return (*found[: MAX_WARNINGS - 1], f"{len(found) - MAX_WARNINGS + 1} more warnings do not fit into the status")
+
+
+def _warnings(view: ClusterView) -> Iterator[str]:
+    yield from removed_apis(view)
+    yield from unchecked_flags(view)
+    yield from lost_claims(view)
+    if view.network.ignored_policy:
+        yield (
+            f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "
+            "add the add-on kube-network-policies, which turns all of them on"
+        )
+    yield from volume_warnings(view)
+    yield from value_warnings(view)
+    removed = {entry.name for entry in view.spec.images if entry.is_removed}
+    for image in view.applications:  # last, so that long lists push nothing else out of the status
+        if image.name not in removed:
+            yield from packing_warnings(image.name, image)
