@@ -45,6 +45,7 @@ nav:
   - Hardening: security.md
 - Run workloads:
   - Add-ons: add-ons.md
+  - Changes of add-ons: add-on-changes.md
   - Storage: storage.md
   - Ingress and load balancers: ingress.md
   - Private registries: registries.md

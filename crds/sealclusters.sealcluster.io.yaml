@@ -176,6 +176,21 @@ spec:
                       - InstallOnce
                       - Remove
                       type: string
+                    takeOver:
+                      description: 'What an add-on takes over if the cluster has it from somebody else. Objects: its Helm
+                        release and its objects. All: also shared definitions and namespaces. Nothing is taken from a managed
+                        entry, Argo CD or Flux. Default: nothing, and the change waits.'
+                      enum:
+                      - Objects
+                      - All
+                      type: string
+                    deleteHooks:
+                      description: 'Whether a chart''s pre-delete and post-delete hooks run when it is removed. They can destroy
+                        volumes. Default: the removal of a chart that has such hooks waits for this field.'
+                      enum:
+                      - Run
+                      - Skip
+                      type: string
                     chart:
                       description: Further settings, if ref names a Helm chart.
                       properties:

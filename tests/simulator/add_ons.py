@@ -33,8 +33,9 @@ def settings(name: str) -> ObjectId:
     return ObjectId("v1", "ConfigMap", name, "settings")
 
 
-def _definition(name: str, kind: str) -> Object:
-    spec = {"group": f"{name}.example", "names": {"kind": kind}, "scope": "Namespaced"}
+def definition(name: str, kind: str, **more: Any) -> dict[str, Any]:
+    """Return the definition of a kind in the group `NAME.example`."""
+    spec = {"group": f"{name}.example", "names": {"kind": kind}, "scope": "Namespaced", **more}
     return manifest("apiextensions.k8s.io/v1", DEFINITION, "", f"{kind.lower()}s.{name}.example", spec=spec)
 
 
@@ -47,7 +48,7 @@ def _common(name: str, version: str) -> Sequence[Object]:
     former = [
         manifest("v1", "Service", name, "legacy"),
         manifest("v1", "PersistentVolumeClaim", name, "data", spec={"accessModes": ["ReadWriteOnce"]}),
-        _definition(name, "Coupon"),
+        definition(name, "Coupon"),
     ]
     return [*objects, *former] if version == "v1" else objects
 
@@ -60,7 +61,7 @@ def _shop(version: str) -> dict[str, str]:
         manifest("shop.example/v1", "Shelf", "shop", "first", spec={"greeting": _GREETING}),
         manifest("admissionregistration.k8s.io/v1", WEBHOOK, "", "shop", webhooks=[hook]),
         *_common("shop", version),
-        _definition("shop", "Shelf"),
+        definition("shop", "Shelf"),
         manifest("v1", "Namespace", "", "shop"),
     ]
     return {"manifests/shop.yaml.tmpl": yaml.safe_dump_all(objects), "values.yaml": f"greeting: {DEFAULT_GREETING}\n"}
@@ -84,6 +85,41 @@ def push(sim: Simulation, labels: Mapping[str, str] | None = None) -> None:
     for name, files in zip(NAMES, (_shop, _blog), strict=True):
         sim.images.add(add_on(entry(name)["ref"], name, files("v1"), labels=labels))
         sim.images.add(add_on(entry(name, "v2")["ref"], name, files("v2")))
+
+
+def push_chart(sim: Simulation, ref: str, templates: Sequence[Object], more: Mapping[str, Object] | None = None) -> None:
+    """Push a chart with these templates, and `more` objects by their paths. Its name is that in the reference."""
+    name = ref.rpartition("/")[2].partition(":")[0]
+    files = {"Chart.yaml": {"name": name}, **{f"templates/{number}.yaml": each for number, each in enumerate(templates)}, **(more or {})}
+    sim.images.add(add_on(ref, name, {f"charts/{name}/{path}": yaml.safe_dump(each) for path, each in files.items()}))
+
+
+def push_manifests(sim: Simulation, ref: str, objects: Sequence[Object]) -> None:
+    """Push an add-on that consists of these objects."""
+    sim.images.add(add_on(ref, ref.rpartition("/")[2].partition(":")[0], {"manifests/all.yaml": yaml.safe_dump_all(objects)}))
+
+
+def stateful_set(namespace: str, name: str, replicas: int = 1) -> dict[str, Any]:
+    """Return a StatefulSet whose claims Kubernetes deletes as soon as no pod needs them."""
+    policy = {"whenDeleted": "Delete", "whenScaled": "Delete"}
+    spec = {"replicas": replicas, "volumeClaimTemplates": [{"metadata": {"name": "data"}}], "persistentVolumeClaimRetentionPolicy": policy}
+    return manifest("apps/v1", "StatefulSet", namespace, name, spec=spec)
+
+
+def with_metadata(found: Object, **metadata: Any) -> dict[str, Any]:
+    """Return the object with more metadata."""
+    return {**found, "metadata": {**found["metadata"], **metadata}}
+
+
+def hook(events: str, name: str, seconds: int = 0) -> dict[str, Any]:
+    """Return a Job that a chart runs at these events."""
+    return with_metadata(manifest("batch/v1", "Job", "", name, spec={"seconds": seconds}), annotations={"helm.sh/hook": events})
+
+
+def give_up(sim: Simulation, message: str) -> None:
+    """Let the objects be lost or changed that this message names, as a person does who agrees to it."""
+    for key, stored in api(sim).kube.objects.items():
+        stored.given_up |= f"{key} " in message
 
 
 def api(sim: Simulation) -> ObjectApi:

@@ -35,7 +35,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
-from simulator import add_ons, clock, logins, specs
+from simulator import add_ons, clock, entry_edits, logins, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
@@ -76,6 +76,8 @@ FIRST_WITH_STORAGE = 70000
 """From this seed on, clusters have more hosts, and replicated storage with a gate. Some hosts get local volumes."""
 FIRST_WITH_UPGRADE_CHECKS = 80000
 """From this seed on, an upgrade meets a feature gate that it drops, and a host with pods and volumes is lost."""
+FIRST_WITH_MOVED_ENTRIES = 90000
+"""From this seed on, the entries of add-ons with data are renamed, reordered, moved and removed, between the common operations."""
 SEEDS_WITH_LOGINS = range(60000, 70000)
 """In these seeds, the API server's authentication file is set, changed, refused and removed between the other operations."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
@@ -91,6 +93,8 @@ _ASKED_VERSION = re.compile(r"set spec.images to an image of (v[\d.]*\d)")
 def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     """The numbers of control-plane hosts and workers, and the operations of this seed."""
     rng = random.Random(f"day-two/{seed}")
+    if seed >= FIRST_WITH_MOVED_ENTRIES:
+        return _drawn_with_entries(rng)
     if seed >= FIRST_WITH_EVERYTHING:
         size = rng.choice(((1, 0), (1, 1), (1, 1), (1, 1), (3, 0), (3, 0), (3, 1)))
         origin = rng.choice(([], [], [], ["built-in"], ["adopt"]))
@@ -116,6 +120,13 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     if seed % 4 == 1 and seed >= FIRST_WITH_FULL_ETCD:
         names.insert(rng.randrange(len(names) + 1), "full-etcd")
     return size, names
+
+
+def _drawn_with_entries(rng: random.Random) -> tuple[tuple[int, int], list[str]]:
+    """Return a size, and edits of add-ons' entries with some other operations in between."""
+    names = [*rng.choices(tuple(OPERATIONS | EDITS), k=2), *["entry"] * rng.randrange(4, 9)]
+    rng.shuffle(names)
+    return rng.choice(((1, 0), (1, 0), (1, 1), (3, 0))), ["entries", *names]
 
 
 def _with_add_ons(rng: random.Random, names: list[str]) -> list[str]:
@@ -152,9 +163,8 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await administrator.create()
             for name in names:
                 sim.model.note(f"OPERATION {name}")
-                await (OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS)[name](
-                    administrator
-                )
+                known = OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ENTRIES | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS
+                await known[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
             counts[f"ended {await administrator.repair()}"] += 1
@@ -243,7 +253,9 @@ class Administrator:
             assert self._sim.desired is not None
             self._sim.submit(self._sim.desired.spec, annotations=self._sim.desired.annotations, retry=self._new_value())
         for problem in report.problems if report is not None else ():
-            if asked := dict(_ASKED.findall(problem.remedy)):
+            if problem.reason == Reason.ADD_ON_NEEDS_CONSENT:
+                self._consent(problem)
+            elif asked := dict(_ASKED.findall(problem.remedy)):
                 self._apply(asked)
             elif problem.remedy.startswith("restore another snapshot: "):
                 self._apply({RESTORE_ANNOTATION: problem.remedy.rpartition("=")[2]})
@@ -565,6 +577,25 @@ class Administrator:
         self._rng.choice(self._add_ons())["mode"] = "Remove"
         self._apply()
 
+    async def install_databases(self) -> None:
+        """Add two add-ons with data, beside objects of a person."""
+        self._spec["images"] += entry_edits.prepare(self._sim)
+        self._apply()
+
+    async def edit_entry(self) -> None:
+        """Perhaps agree to what the last edit needs, and edit one of those entries."""
+        report = self._report()
+        for problem in report.problems if report is not None else ():
+            if problem.reason == Reason.ADD_ON_NEEDS_CONSENT and self._rng.random() < 0.7:
+                self._consent(problem)
+                await self.wait(self._rng.choice((5, 120)), until=lambda report: report.ready)
+        self._sim.model.note(entry_edits.edit(self._rng, self._spec["images"], self._new_value()))
+        self._apply()
+
+    def _consent(self, problem: Problem) -> None:
+        entry_edits.consent(self._sim, self._rng, self._spec["images"], problem)
+        self._apply(dict(_ASKED.findall(problem.remedy)))
+
     async def install_storage(self) -> None:
         """Install replicated storage, and set the gate for it. Two hosts may be unavailable, if it were not for the gate."""
         storage = volumes.ReplicatedStorage(self._sim, copy_seconds=self._rng.choice((30, 120, 240)), lag=self._rng.choice((0, 20, 40)))
@@ -646,6 +677,10 @@ ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "add-on-value": Administrator.change_add_on,
     "deleted-workload": Administrator.delete_workload,
     "removed-add-on": Administrator.remove_add_on,
+}
+ENTRIES: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "entries": Administrator.install_databases,
+    "entry": Administrator.edit_entry,
 }
 STORAGE: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "storage": Administrator.install_storage,

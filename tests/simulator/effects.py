@@ -18,8 +18,8 @@ from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, DeprecatedA
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
-from sealcluster.core.objects import Object, ObjectId
-from sealcluster.core.ops import Job, JobResult
+from sealcluster.core.objects import Object, ObjectId, PodProblem
+from sealcluster.core.ops import File, Job, JobResult
 from sealcluster.core.ports import (
     PKI,
     ApiServer,
@@ -174,6 +174,9 @@ class _CountedHost:
 
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         return await self._effects.read(lambda: self._inner.read_files(paths, cluster_id))
+
+    async def render(self, parts: Sequence[bytes], files: Sequence[File], command: str, cluster_id: str) -> JobResult:
+        return await self._effects.read(lambda: self._inner.render(parts, files, command, cluster_id))
 
     async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = lambda _count: None) -> int:
         name = f"{self._name}: send {digest[:8]}"
@@ -344,8 +347,17 @@ class _CountedWorkload:
     async def apply_object(self, manifest: Object) -> Object:
         return await self._effects.change(f"workload: apply {ObjectId.of(manifest)}", lambda: self._inner.apply_object(manifest))
 
-    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
-        await self._effects.change(f"workload: delete {object_id}", lambda: self._inner.delete_object(object_id, uid))
+    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
+        await self._effects.change(f"workload: mark {object_id}", lambda: self._inner.mark_object(object_id, uid, annotations, labels))
 
-    async def pod_error(self, workload: Object) -> str:
-        return await self._effects.read(lambda: self._inner.pod_error(workload))
+    async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
+        await self._effects.change(f"workload: delete {object_id}", lambda: self._inner.delete_object(object_id, uid, orphan=orphan))
+
+    async def dependents(self) -> tuple[Object, ...]:
+        return await self._effects.read(self._inner.dependents)
+
+    async def api_versions(self) -> frozenset[str]:
+        return await self._effects.read(self._inner.api_versions)
+
+    async def pod_problem(self, workload: Object) -> PodProblem | None:
+        return await self._effects.read(lambda: self._inner.pod_problem(workload))

@@ -26,7 +26,7 @@ its host once; for a machine that has joined again, append `@` and any text."""
 
 ACKNOWLEDGE_DATA_ANNOTATION = f"{GROUP}/acknowledge-data"
 """`<host>`: this host may leave although claims have their data only there. Separate several with commas. Each lets one removal begin; for a later
-host with the same name, append `@` and any text."""
+host with the same name, append `@` and any text. `add-on/<name>@<digest>`, from the message: the change of this add-on may cost the listed data."""
 
 SNAPSHOT_ANNOTATION = f"{GROUP}/snapshot"
 """A new value makes every control-plane host take a snapshot of etcd now."""

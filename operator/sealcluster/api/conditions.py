@@ -147,6 +147,7 @@ class Reason(StrEnum):
 
     # GuestsApplied
     GUEST_FAILED = "GuestFailed"
+    ADD_ON_NEEDS_CONSENT = "AddOnNeedsConsent"
     ADD_ON_FAILED = "AddOnFailed"
     ADD_ON_UNHEALTHY = "AddOnUnhealthy"
 

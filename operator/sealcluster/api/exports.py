@@ -29,7 +29,16 @@ from sealcluster.api.etcd import AddressingStyle, Backup, Etcd, Snapshots
 from sealcluster.api.field_errors import FieldError, InvalidSealCluster
 from sealcluster.api.gates import Gate
 from sealcluster.api.hosts import Host, Taint, TaintEffect
-from sealcluster.api.images import ApplicationMode, ChartSettings, ClusterImage, ConfigFile, ConfigSource, ConfigStrategy
+from sealcluster.api.images import (
+    ApplicationMode,
+    ChartSettings,
+    ClusterImage,
+    ConfigFile,
+    ConfigSource,
+    ConfigStrategy,
+    DeleteHooks,
+    TakeOver,
+)
 from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Approval, Certificates, DeletionPolicy, Drain, LocalVolumePolicy, Reboot, Rollout, Task, Window
 from sealcluster.api.network import Distribution, Endpoint, LoadBalancer, Network, ProxyMode, Registry
@@ -119,6 +128,7 @@ __all__ = [
     "ConfigFile",
     "ConfigSource",
     "ConfigStrategy",
+    "DeleteHooks",
     "DeletionPolicy",
     "Distribution",
     "Drain",
@@ -167,6 +177,7 @@ __all__ = [
     "Snapshots",
     "Taint",
     "TaintEffect",
+    "TakeOver",
     "Task",
     "Window",
     "WorkloadRegistry",

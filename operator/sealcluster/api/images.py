@@ -68,6 +68,20 @@ class ApplicationMode(StrEnum):
     REMOVE = "Remove"
 
 
+class TakeOver(StrEnum):
+    """What an add-on may take from another owner."""
+
+    OBJECTS = "Objects"
+    ALL = "All"
+
+
+class DeleteHooks(StrEnum):
+    """Whether the hooks of a chart run when its release is uninstalled."""
+
+    RUN = "Run"
+    SKIP = "Skip"
+
+
 ContainerImages = Annotated[tuple[Annotated[str, StringConstraints(min_length=1, max_length=512)], ...], Field(max_length=64)]
 
 
@@ -132,6 +146,14 @@ class ClusterImage(ApiModel):
     """Manage: the application follows the spec, and an add-on is watched and repaired. InstallOnce: it is left alone after its first
     installation, for example to Argo CD or Flux. Remove: the objects of an add-on are deleted, except definitions, namespaces and volumes.
     Deleting the entry removes nothing. Default: Manage."""
+
+    take_over: TakeOver | None = None
+    """What an add-on takes over if the cluster has it from somebody else. Objects: its Helm release and its objects. All: also shared
+    definitions and namespaces. Nothing is taken from a managed entry, Argo CD or Flux. Default: nothing, and the change waits."""
+
+    delete_hooks: DeleteHooks | None = None
+    """Whether a chart's pre-delete and post-delete hooks run when it is removed. They can destroy volumes. Default: the removal of a
+    chart that has such hooks waits for this field."""
 
     chart: ChartSettings | None = None
     """Further settings, if ref names a Helm chart."""

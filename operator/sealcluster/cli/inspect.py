@@ -22,7 +22,7 @@ from sealcluster.rules.adoption.differences import Difference
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
 
-def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False) -> Report:
+def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False, previews: bool = False) -> Report:
     """Observes every host once. Credentials from options are used but not stored."""
     records = Records(context.common.root, request.cluster.name)
     request = with_credentials(records, request)
@@ -32,7 +32,7 @@ def observe(context: Context, request: Request, *, images: bool = True, backups:
 
     async def work() -> Report:
         async with context.environment.connect(context.common.root, settings) as connections:
-            return await observe_once(desired_of(cluster), connections.ports(management), images=images, backups=backups)
+            return await observe_once(desired_of(cluster), connections.ports(management), images=images, backups=backups, previews=previews)
 
     hosts = len(cluster.spec.hosts)
     with context.spinner(f"checking {hosts} host{'s' if hosts != 1 else ''}{' and the cluster images' if images else ''}"):

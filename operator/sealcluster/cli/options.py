@@ -160,7 +160,12 @@ class ClusterOptions:
         bool, typer.Option("--self-managed", help="Install the operator in the cluster, and hand the cluster over to it.")
     ] = False
     values: Annotated[
-        list[str] | None, typer.Option("--set", metavar="IMAGE.KEY=VALUE", help="Value of an add-on or a chart. Repeatable.")
+        list[str] | None,
+        typer.Option(
+            "--set",
+            metavar="IMAGE.KEY=VALUE",
+            help="Value of an add-on or a chart. After IMAGE: comes what Helm's --set takes. Repeatable.",
+        ),
     ] = None
     pod_subnet: Annotated[
         str | None, typer.Option(metavar="CIDR", help="Pod network (default: 100.64.0.0/10). For dual stack: IPv4,IPv6.")
@@ -180,7 +185,9 @@ class ClusterOptions:
 AcknowledgeData = Annotated[
     list[str] | None,
     typer.Option(
-        metavar="HOST", help="Let this host leave although claims have their data only there. The data stay on its disk. Repeatable."
+        metavar="HOST",
+        help="Let this host leave although claims have their data only there. The data stay on its disk. "
+        "With add-on/NAME@DIGEST from a message, let that change of an add-on cost the listed data. Repeatable.",
     ),
 ]
 

@@ -25,6 +25,7 @@ from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
+from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.requests import unused_value
@@ -248,12 +249,20 @@ def _check_lost_hosts(context: Context, records: Records, cluster: SealCluster, 
 
 
 def _with_acknowledged_data(context: Context, records: Records, cluster: SealCluster, options: Sequence[str]) -> SealCluster:
-    """Returns the SealCluster with the annotation for these hosts. An option is always meant now, also if an earlier host had the same name."""
+    """Returns the SealCluster with the annotation for these hosts and add-ons.
+
+    An option is always meant now, also if an earlier host had the same name.
+    """
     state = context.environment.run(records.management.load_state())[0]
     values = [cluster.metadata.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION, "")]
-    for name in (text.partition("@")[0].strip() for option in options for text in option.split(",")):
-        if state is not None and name in state.inventory:
+    for text in (text.strip() for option in options for text in option.split(",")):
+        name = text.partition("@")[0]
+        if name.startswith(ACKNOWLEDGEMENT_PREFIX) and name != text:
+            values.append(text)
+        elif state is not None and name in state.inventory:
             values.append(unused_value(state, ACKNOWLEDGE_DATA_ANNOTATION, name))
+        elif cluster.spec.image(name.removeprefix(ACKNOWLEDGEMENT_PREFIX)) is not None:
+            print_message(f"--acknowledge-data {name}: for an add-on, give add-on/NAME@DIGEST as `sealcluster plan` prints it")
         else:
             print_message(f"--acknowledge-data {name}: {cluster.name} has no such host, or has released it already")
     return annotated(cluster, {ACKNOWLEDGE_DATA_ANNOTATION: ",".join(filter(None, values))})

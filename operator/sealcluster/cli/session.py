@@ -118,13 +118,13 @@ def _needs_user(report: Report) -> bool:
     return not report.running and (report.blocked or report.assessment.paused)
 
 
-async def observe_once(desired: Desired, ports: Ports, *, images: bool = True, backups: bool = False) -> Report:
+async def observe_once(desired: Desired, ports: Ports, *, images: bool = True, backups: bool = False, previews: bool = False) -> Report:
     """Observes everything once and plans. Changes nothing if `ports.management` is a ReadOnlyManagement.
 
     A plan depends on the images, so missing ones are pulled into the local store. With `images` False they are ignored.
-    `backups`: also list the backups in the S3 store.
+    `backups`: also list the backups in the S3 store. `previews`: also find out what the steps take over and delete.
     """
     engine = Engine(
         desired, ports if images else replace(ports, images=NoImages()), holder=holder_identity(), listener=lambda _report: None
     )
-    return await engine.plan(backups=backups)
+    return await engine.plan(backups=backups, previews=previews)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable
-from dataclasses import astuple, dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import astuple, dataclass, field
 
-from sealcluster.core.objects import DEFINITION, Object, ObjectId, field_at
+from sealcluster.core.objects import DEFINITION, Object, ObjectId, field_at, printable
 
 ADD_ON = "sealcluster.io/add-on"
 """Label of such an image, with the value `true`. Also the annotation of the objects that it applies, with the name of its entry."""
@@ -15,6 +15,10 @@ SUPPORTED_KUBERNETES = "sealcluster.io/kubernetes"
 """Label with the versions of Kubernetes that an add-on supports, such as `>=1.31.0`."""
 NAMESPACE = "sealcluster.io/namespace"
 """Label with the namespace of an add-on's Helm releases. Default: the name of each chart."""
+SHIELDED = "sealcluster.io/shielded"
+"""Annotation of an object whose policy `keep` is SealCluster's, and only lasts for one run of Helm."""
+ACKNOWLEDGEMENT_PREFIX = "add-on/"
+"""Begins an acknowledgement of data that names an add-on, and not a host."""
 KUSTOMIZATION = "manifests/kustomization.yaml"
 
 _KEPT = frozenset({("apiextensions.k8s.io", DEFINITION), ("", "Namespace"), ("", "PersistentVolume"), ("", "PersistentVolumeClaim")})
@@ -49,6 +53,11 @@ class Chart:
     """Files with values. Later ones win."""
 
     @property
+    def id(self) -> tuple[str, str]:
+        """Namespace and name of its release."""
+        return self.namespace, self.release
+
+    @property
     def arguments(self) -> list[str]:
         """What `helm template` and `helm upgrade` have in common."""
         values = [word for file in self.values for word in ("--values", file)]
@@ -66,6 +75,18 @@ def charts_in(paths: Iterable[str]) -> list[Chart]:
     return charts
 
 
+def source_of(ref: str) -> str:
+    """Return the reference of an image or a chart without its version."""
+    return re.sub(r":[^:/]*$", "", ref.partition("@")[0])
+
+
+def inventories_in(config_maps: Iterable[Object]) -> dict[str, Inventory]:
+    """Return the inventories among these ConfigMaps, by the names of their add-ons."""
+    prefix = inventory_id("").name
+    named = ((each["metadata"]["name"], each) for each in config_maps)
+    return {name.removeprefix(prefix): Inventory.read(each) for name, each in named if name.startswith(prefix)}
+
+
 def inventory_id(name: str) -> ObjectId:
     """Return the identity of the ConfigMap with the inventory of an add-on."""
     return ObjectId("v1", "ConfigMap", "kube-system", f"sealcluster-add-on-{name}")
@@ -80,12 +101,37 @@ class Inventory:
     objects: frozenset[ObjectId] = frozenset()
     releases: frozenset[tuple[str, str]] = frozenset()
     """Namespace and name of its Helm releases."""
+    describes_releases: bool = False
+    """True if its releases name the entry in their descriptions, so that one that does not is somebody else's."""
+    source: str = ""
+    """Its reference without the version."""
+    remark: str = ""
+    """What its status says about the last change."""
+    could_take_more: bool = False
+    """True if the last change has left definitions or namespaces to others, and was made without `takeOver: All`."""
+    acknowledged: frozenset[str] = frozenset()
+    """UIDs of what the change that is under way may lose."""
+    doomed: Mapping[str, ObjectId] = field(default_factory=dict)
+    """The dependents that this change still has to delete, by UID."""
+    finished_hooks: frozenset[str] = frozenset()
+    """The runs of delete hooks that have succeeded in this change."""
 
     def config_map(self, name: str) -> Object:
         """Return the object that stores the inventory of the add-on with this name."""
         place = inventory_id(name)
         objects = "".join(json.dumps(astuple(each)) + "\n" for each in sorted(self.objects))
         data = {"digest": self.digest, "objects": objects, "releases": json.dumps(sorted(self.releases))}
+        details = {
+            "describesReleases": self.describes_releases,
+            "source": self.source,
+            "remark": self.remark,
+            "couldTakeMore": self.could_take_more,
+            "acknowledged": sorted(self.acknowledged),
+            "doomed": {uid: astuple(key) for uid, key in self.doomed.items()},
+            "finishedHooks": sorted(self.finished_hooks),
+        }
+        if given := {key: value for key, value in details.items() if value}:
+            data["details"] = json.dumps(given, sort_keys=True)
         return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": place.namespace, "name": place.name}, "data": data}
 
     @classmethod
@@ -94,7 +140,19 @@ class Inventory:
         try:
             objects = [ObjectId(*map(str, json.loads(line))) for line in field_at(config_map, "data", "objects").splitlines()]
             releases = [(str(namespace), str(name)) for namespace, name in json.loads(config_map["data"]["releases"])]
-            return cls(str(config_map["data"]["digest"]), frozenset(objects), frozenset(releases))
+            details = json.loads(config_map["data"].get("details", "{}"))
+            return cls(
+                str(config_map["data"]["digest"]),
+                frozenset(objects),
+                frozenset(releases),
+                describes_releases=bool(details.get("describesReleases")),
+                source=str(details.get("source", "")),
+                remark=printable(details.get("remark", "")),
+                could_take_more=bool(details.get("couldTakeMore")),
+                acknowledged=frozenset(map(str, details.get("acknowledged", ()))),
+                doomed={uid: ObjectId(*map(str, key)) for uid, key in details.get("doomed", {}).items()},
+                finished_hooks=frozenset(map(str, details.get("finishedHooks", ()))),
+            )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return cls()
 
@@ -113,6 +171,14 @@ class AddOnFacts:
     """Which tool tracks which of its objects; empty if none does."""
     workloads: int = 0
     unready: tuple[str, ...] = ()
-    """A sentence for each workload that is not ready."""
+    """A sentence for each workload or custom resource that is not ready."""
     failing: bool = False
     """True if a pod of one of them has an error."""
+    silent: tuple[str, ...] = ()
+    """Custom resources without conditions. Some get them in a moment, and others never."""
+    gone: bool = False
+    """True if none of its objects in namespaces exists, apart from claims."""
+    remark: str = ""
+    """What people should know although it changes no state."""
+    could_take_more: bool = False
+    """That of its inventory."""

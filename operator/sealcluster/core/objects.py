@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 Object = Mapping[str, Any]
 
 DEFINITION = "CustomResourceDefinition"
+CLAIM = "PersistentVolumeClaim"
 WORKLOADS = frozenset({("apps", "Deployment"), ("apps", "DaemonSet"), ("apps", "StatefulSet"), ("apiregistration.k8s.io", "APIService")})
 """Group and kind of the objects that tell whether an application works."""
 MAX_TEXT = 300
@@ -44,8 +45,57 @@ class ObjectId:
         """The API group and the kind, which stay the same in all versions."""
         return self.api_version.rpartition("/")[0], self.kind
 
+    @property
+    def is_custom(self) -> bool:
+        """True for a kind that Kubernetes itself does not have."""
+        group = self.group_kind[0]
+        if group.endswith(".k8s.io"):  # its own groups have one word before that, except these two families
+            return group.count(".") > 2 and not group.endswith((".authorization.k8s.io", ".apiserver.k8s.io"))
+        return "." in group
+
     def __str__(self) -> str:
         return printable(f"{self.kind} {self.namespace}/{self.name}" if self.namespace else f"{self.kind} {self.name}")
+
+
+class ObjectSet:
+    """Tells whether an object of the cluster is one of those that manifests name.
+
+    A manifest may use another API version, leave out the default namespace, or give one to a kind that has none.
+    """
+
+    def __init__(self, keys: Iterable[ObjectId]) -> None:
+        self._places = {(key.group_kind, namespace, key.name) for key in keys for namespace in ("", key.namespace or "default")}
+
+    def __contains__(self, found: Object) -> bool:
+        key = ObjectId.of(found)
+        return (key.group_kind, key.namespace, key.name) in self._places
+
+
+@dataclass(frozen=True, slots=True)
+class PodProblem:
+    """Why a workload lacks a ready pod."""
+
+    text: str
+    is_error: bool = True
+    """False if it often ends by itself, as when a pod waits for a Node or a volume."""
+
+
+def uid_of(found: Object) -> str:
+    """Return the UID of an object of the cluster."""
+    return str(found["metadata"]["uid"])
+
+
+def owner_references(found: Object) -> Sequence[Object]:
+    """Return the references to the objects with which Kubernetes deletes this one."""
+    return found["metadata"].get("ownerReferences") or ()
+
+
+def short_list(names: Sequence[str], most: int = 3) -> str:
+    """Return the first few names, and the number of the others."""
+    text = ", ".join(names[:most])
+    if len(names) > most:
+        return f"{text} and {len(names) - most} more"
+    return text
 
 
 def printable(value: object) -> str:
@@ -98,6 +148,19 @@ def reason_not_ready(workload: Object, absent_nodes: int = 0) -> str:
     is_outdated = updated < needed and _updates_by_itself(workload)
     has_former_pods = workload["kind"] == "Deployment" and status.get("replicas", 0) > updated
     return "still replaces its pods" if is_outdated or has_former_pods else ""
+
+
+def reported_unreadiness(resource: Object) -> str:
+    """Return why a custom resource says that it is not ready, as a predicate; empty if it is ready or does not report that."""
+    reported = condition(resource, "Ready") or condition(resource, "Available")
+    if not reported:
+        return ""
+    if reported.get("status") != "True":
+        details = (reported.get("message") or reported.get("reason"), field_at(resource, "status", "phase"))
+        return printable(": ".join(["is not ready", *(str(text) for text in details if text)]))
+    observed = reported.get("observedGeneration") or field_at(resource, "status", "observedGeneration")
+    is_outdated = isinstance(observed, int) and observed < resource["metadata"].get("generation", 0)
+    return "is being changed" if is_outdated else ""
 
 
 def _pod_counts(workload: Object) -> tuple[int, int, int]:

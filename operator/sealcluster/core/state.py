@@ -118,6 +118,8 @@ class GuestRecord(Record):
     """Digest of the changes that `spec.configs` made to its files. Empty in records of releases that did not store it."""
     inputs: Mapping[str, str] = field(default_factory=dict)
     """For an add-on: a short digest of its version and of each of its values, so that a plan can say what has changed."""
+    abandoned: str = ""
+    """For an add-on whose entry was deleted since it was last applied: the reference that the entry had."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -467,4 +469,7 @@ def _names(kind: type[Record]) -> frozenset[str]:
 
 def _fields(record: Record) -> dict[str, Any]:
     """What is stored of a record. Unlike `dataclasses.asdict`, it does not copy nested values."""
-    return {**record.unknown, **{name: getattr(record, name) for name in _names(type(record))}}
+    stored = {**record.unknown, **{name: getattr(record, name) for name in _names(type(record))}}
+    if isinstance(record, GuestRecord) and not record.abandoned:
+        del stored["abandoned"]  # or the copy of the records on the hosts of every earlier cluster would be out of date
+    return stored

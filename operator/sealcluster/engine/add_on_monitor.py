@@ -1,4 +1,4 @@
-"""Observes the add-ons in the cluster: their workloads often, and their other objects every few minutes."""
+"""Observes the add-ons in the cluster: their workloads and custom resources often, and their other objects every few minutes."""
 
 from __future__ import annotations
 
@@ -6,15 +6,26 @@ import logging
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from sealcluster.core.add_ons import AddOnFacts, Inventory, holds_data, inventory_id, may_vanish
+from sealcluster.core.add_ons import ADD_ON, AddOnFacts, Inventory, holds_data, inventory_id, may_vanish
 from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts
-from sealcluster.core.objects import WORKLOADS, reason_not_ready, tracking_tool
+from sealcluster.core.objects import (
+    WORKLOADS,
+    Object,
+    ObjectId,
+    annotation,
+    field_at,
+    printable,
+    reason_not_ready,
+    reported_unreadiness,
+    tracking_tool,
+)
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.ports import Workload
 from sealcluster.core.state import RestoreRecord
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.rules.add_ons.state import REPORT_TIME
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -33,6 +44,8 @@ class _Reading:
     """Hash of the Nodes' readiness and cordons. Pods move when these change."""
     workloads_at: float
     objects_at: float
+    first_at: float
+    """When it was first read after its last change."""
 
 
 class AddOnMonitor:
@@ -81,11 +94,12 @@ class AddOnMonitor:
         nodes = hash(frozenset(node_states))
         if last is None or _needs_all_objects(last, recorded_at, now):
             facts = await _read(self._known.workload(), name, AddOnFacts(recorded_at), cluster, everything=True)
-            self._readings[name] = _Reading(facts, nodes, workloads_at=now, objects_at=now)
-        elif _needs_workloads(last, nodes, now):
-            kept = AddOnFacts(recorded_at, tracked=last.facts.tracked)
+            first_at = last.first_at if last is not None and last.facts.recorded_at == recorded_at else now
+            self._readings[name] = _Reading(facts, nodes, workloads_at=now, objects_at=now, first_at=first_at)
+        elif _needs_workloads(last, nodes, now) or _awaits_status(last):
+            kept = AddOnFacts(recorded_at, tracked=last.facts.tracked, remark=last.facts.remark)
             facts = await _read(self._known.workload(), name, kept, cluster, everything=False)
-            self._readings[name] = _Reading(facts, nodes, workloads_at=now, objects_at=last.objects_at)
+            self._readings[name] = replace(last, facts=facts, nodes=nodes, workloads_at=now)
 
 
 def _needs_all_objects(last: _Reading, recorded_at: float | None, now: float) -> bool:
@@ -104,34 +118,54 @@ def _needs_workloads(last: _Reading, nodes: int, now: float) -> bool:
     return now - last.workloads_at >= WORKLOAD_SECONDS
 
 
+def _awaits_status(last: _Reading) -> bool:
+    """Return True if a custom resource had no conditions, and its controller may not have seen it yet."""
+    return bool(last.facts.silent) and last.workloads_at - last.first_at < REPORT_TIME
+
+
 async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFacts, *, everything: bool) -> AddOnFacts:
-    """Return `facts` with what the cluster has of the add-on's workloads, or of all its objects."""
+    """Return `facts` with what the cluster has of the add-on's workloads and custom resources, or of all its objects."""
     stored = await api.find_object(inventory_id(name))
     if stored is None:
-        return AddOnFacts(facts.recorded_at)
+        return AddOnFacts(facts.recorded_at, gone=True)
     inventory = Inventory.read(stored)
-    absent_nodes = sum(not node.ready for node in cluster.nodes.values())
     workloads = sum(key.group_kind in WORKLOADS for key in inventory.objects)
-    facts = replace(facts, digest=inventory.digest, workloads=workloads)
-    # Workloads come before APIServices, whose failures only follow from theirs.
-    for key in sorted(inventory.objects, key=lambda key: (key.kind == "APIService", key)):
-        is_workload = key.group_kind in WORKLOADS
-        is_wanted = everything or is_workload
-        if may_vanish(key) or not is_wanted:
+    facts = replace(facts, digest=inventory.digest, workloads=workloads, remark=facts.remark or inventory.remark)
+    facts = replace(facts, could_take_more=inventory.could_take_more)
+    keys = [key for key in inventory.objects if everything or key.group_kind in WORKLOADS or key.is_custom]
+    present = []
+    # Workloads come before custom resources and APIServices, whose failures may only follow from theirs.
+    for key in sorted(keys, key=lambda key: (key.kind == "APIService", key.is_custom, key)):
+        if may_vanish(key):
             continue
         found = await api.find_object(key)
         if found is None:
             facts = replace(facts, missing=(*facts.missing, str(key)))
-            continue
-        tool = tracking_tool(found)
-        if tool and not holds_data(key):
-            facts = replace(facts, tracked=f"{tool} tracks its {key}")
-            continue
-        if not is_workload:
-            continue
-        reason = reason_not_ready(found, absent_nodes)
-        if reason:
-            error = "" if key.kind == "APIService" else await api.pod_error(found)
-            text = f"{key} {reason}: {error}" if error else f"{key} {reason}"
-            facts = replace(facts, unready=(*facts.unready, text), failing=facts.failing or bool(error))
-    return facts
+        elif not holds_data(key):
+            present.append(ObjectId.of(found))
+            facts = await _with_object(api, name, facts, found, cluster)
+    has_remains = any(key.namespace for key in present)
+    return replace(facts, gone=everything and bool(facts.missing) and not has_remains)
+
+
+async def _with_object(api: Workload, name: str, facts: AddOnFacts, found: Object, cluster: ClusterFacts) -> AddOnFacts:
+    """Return `facts` with whose this object is, and whether it is ready."""
+    key = ObjectId.of(found)
+    if tool := tracking_tool(found):
+        return replace(facts, tracked=f"{tool} tracks its {key}")
+    if annotation(found, ADD_ON) not in ("", name):
+        facts = replace(facts, remark=printable(f"the add-on {annotation(found, ADD_ON)} has overwritten its {key}"))
+    if key.is_custom:
+        if not field_at(found, "status", "conditions"):
+            return replace(facts, silent=(*facts.silent, str(key)))
+        reason = reported_unreadiness(found)
+        return replace(facts, unready=(*facts.unready, f"{key} {reason}")) if reason else facts
+    if key.group_kind not in WORKLOADS:
+        return facts
+    reason = reason_not_ready(found, absent_nodes=sum(not node.ready for node in cluster.nodes.values()))
+    if not reason:
+        return facts
+    problem = None if key.kind == "APIService" else await api.pod_problem(found)
+    if problem is None:
+        return replace(facts, unready=(*facts.unready, f"{key} {reason}"))
+    return replace(facts, unready=(*facts.unready, f"{key} {reason}: {problem.text}"), failing=facts.failing or problem.is_error)

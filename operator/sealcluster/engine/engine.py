@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SealClusterSpec
 from sealcluster.core.errors import SealError
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.requests import with_approval
@@ -89,8 +89,8 @@ class Engine:
         self._failure_log = FailureLog(ports.management, ports.clock)
         self._results = ActionResults(self._observer, self._failure_log)
         self._resolver = ImageResolver(self._observer, self._reference_watch)
-        executor = Executor(self._observer, self._state_store, ports.management, ports.images, ports.backups)
-        self._scheduler = Scheduler(self._observer, executor, self._planner, self._results, self._resolver.resolve)
+        self._executor = Executor(self._observer, self._state_store, ports.management, ports.images, ports.backups)
+        self._scheduler = Scheduler(self._observer, self._executor, self._planner, self._results, self._resolver.resolve)
         self._pace = pace or Pace()
         self._background = BackgroundObserver(self._observer)
         self._polling = Polling(self._observer, self._scheduler, self._background, self._resolver, self._pace)
@@ -113,7 +113,7 @@ class Engine:
             self._scheduler.pause()
         if desired.retry and desired.retry != old.retry:
             self._observer.retried_at = self._ports.clock.now()
-        if (old.generation, old.retry, old.deleting) != (desired.generation, desired.retry, desired.deleting):
+        if _causes_of_retry(old) != _causes_of_retry(desired):
             self._observer.reset_backoff()
         self._changed.set()
 
@@ -122,10 +122,10 @@ class Engine:
         self._observer.reset_backoff()
         self._changed.set()
 
-    async def plan(self, *, backups: bool = False) -> Report:
+    async def plan(self, *, backups: bool = False, previews: bool = False) -> Report:
         """Observe everything and report what would be done. Changes nothing, not even the fencing number.
 
-        `backups`: also list the backups in the S3 store.
+        `backups`: also list the backups in the S3 store. `previews`: also find out what the actions take over and delete.
         """
         self._observer.network.conclusive = True
         await self._state_store.peek()
@@ -148,7 +148,10 @@ class Engine:
         if self._observer.to_drain or self._observer.gates.watching:
             await self._observer.observe_cluster()
         view = self._observer.view({})
-        return make_report(view, self._planner.phases, _without_housekeeping(self._plans(view)), {}, {})
+        plans = _without_housekeeping(self._plans(view))
+        if previews:
+            plans = {name: await self._planner.phases[name].preview(self._executor, view, plan) for name, plan in plans.items()}
+        return make_report(view, self._planner.phases, plans, {}, {})
 
     async def run(self, until: Callable[[Report], bool] | None = None) -> Report:
         """Reconcile until `until` returns True (CLI) or for ever (operator), and return the last report.
@@ -343,6 +346,11 @@ class Engine:
                 await self._scheduler.wait(self._changed, self._background.tasks, POLL)
         self._background.collect()
         await self._scheduler.refresh_after(self._scheduler.collect())
+
+
+def _causes_of_retry(desired: Desired) -> tuple[object, ...]:
+    """Return the parts of the desired state whose change may let a failed action succeed."""
+    return desired.generation, desired.retry, desired.deleting, desired.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION)
 
 
 def _without_housekeeping(plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:

@@ -17,7 +17,7 @@ from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalEr
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
-from sealcluster.core.ops import OWN_FAILURE, PIECE, Job, JobResult, Pieces, PutFiles
+from sealcluster.core.ops import OWN_FAILURE, PIECE, File, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -225,6 +225,14 @@ class Executor:
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
         """Read small files from a host of ours."""
         return await self._observer.port(host).read_files(paths, self._state_store.state.cluster_id)
+
+    async def render(self, host: str, parts: Sequence[str], files: Sequence[File], command: str) -> JobResult:
+        """Run a command that only reads, in a temporary copy of these parts and files on a claimed host."""
+        archives = []
+        for part in parts:
+            async with self._images.open_part(part) as path:
+                archives.append(await asyncio.to_thread(path.read_bytes))
+        return await self._observer.port(host).render(archives, files, command, self._state_store.state.cluster_id)
 
     async def refresh(self, host: str) -> None:
         """Observe a host now."""

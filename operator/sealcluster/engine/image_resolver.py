@@ -16,8 +16,8 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.upgrade_path import minor, minors_between, next_stage
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.reference_watch import ReferenceWatch
-from sealcluster.rules.add_on_checks import check_new_cluster
-from sealcluster.rules.chart_scans import scan_with_values
+from sealcluster.rules.add_ons.chart_scans import scan_with_values
+from sealcluster.rules.add_ons.checks import check_new_cluster
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 

@@ -14,7 +14,8 @@ from sealcluster.api.validation.immutable_fields import built_into_hosts, made_f
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
-from sealcluster.rules.application_configs import with_changed_configs
+from sealcluster.rules.add_ons.configs import with_changed_configs
+from sealcluster.rules.add_ons.inputs import with_abandoned_add_ons
 from sealcluster.rules.running_spec import with_running_spec_saved
 
 log = logging.getLogger("sealcluster.engine")
@@ -218,6 +219,7 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
         return record
     dumped = spec.dump()
     record = with_changed_configs(record, dumped.get("configs", ()))
+    record = with_abandoned_add_ons(record, spec)
     return replace(with_running_spec_saved(record, dumped), accepted=dumped)
 
 

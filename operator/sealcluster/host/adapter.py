@@ -13,7 +13,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
-from sealcluster.core.ops import Job, JobResult
+from sealcluster.core.ops import File, Job, JobResult
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
 from sealcluster.host import packages, transfer
 from sealcluster.host.facts import facts_script, parse_facts
@@ -129,6 +129,10 @@ class SshHost:
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         """Read small files from a host of this cluster."""
         return await transfer.read_files(self._connection, self._layout, paths, cluster_id)
+
+    async def render(self, parts: Sequence[bytes], files: Sequence[File], command: str, cluster_id: str) -> JobResult:
+        """Run Helm or Kustomize in a temporary copy of an image on a host of this cluster."""
+        return await transfer.render(self._connection, self._layout, parts, [*files, File(".command", command.encode())], cluster_id)
 
     async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = lambda _count: None) -> int:
         """Upload one content part to the store of a host of this cluster. Returns the number of bytes that the host lacked."""

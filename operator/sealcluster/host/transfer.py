@@ -1,16 +1,19 @@
-"""Uploads content parts to a host's store (resumable, verified on the host), and reads snapshots of etcd and keys from it."""
+"""Uploads content parts to a host's store (resumable, verified on the host), and reads snapshots of etcd, keys and rendered charts from it."""
 
 from __future__ import annotations
 
 import asyncio
 import base64
 import binascii
+import io
+import tarfile
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TransientError
+from sealcluster.core.ops import File, JobResult
 from sealcluster.core.ports import Database, Fence, OnStored
 from sealcluster.host.host_records import is_digest
 from sealcluster.host.linux import number
@@ -124,6 +127,31 @@ async def read_files(connection: Connection, layout: Layout, paths: Sequence[str
     except (binascii.Error, ValueError):
         raise failed from None
     return {path: content.decode(errors="replace") for path, content in found.items()}
+
+
+async def render(connection: Connection, layout: Layout, parts: Sequence[bytes], files: Sequence[File], cluster_id: str) -> JobResult:
+    """See `core.ports.HostPort.render`. The command is among the files. No error quotes the output."""
+    doing = "rendering an add-on"
+    archives = b"".join([*parts, _archive(files)])
+    script = program("render", {"R": layout.prefix, "cluster": cluster_id})
+    output = await connection.execute(script, archives, within=300 + len(archives) / SLOWEST, doing=doing)
+    first_line, _, rest = output.stdout.lstrip().partition(b"\n")
+    verb, *words = decode_printable(first_line).split(" ")
+    _check_owner(verb, words, doing, connection.name)
+    if verb != "rendered":
+        raise TransientError(f"{doing} on host {connection.name}: exit code {output.rc}: {output.stderr[-500:]}", host=connection.name)
+    return JobResult(output.rc, output.stderr[-4000:], rest.decode(errors="replace"))
+
+
+def _archive(files: Sequence[File]) -> bytes:
+    """Return a tar archive of these files."""
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for file in files:
+            member = tarfile.TarInfo(file.path)
+            member.size = len(file.content)
+            tar.addfile(member, io.BytesIO(file.content))
+    return archive.getvalue()
 
 
 def _check_owner(verb: str, words: Sequence[str], doing: str, host: str) -> None:

@@ -21,6 +21,8 @@ FIELD_MANAGER = "sealcluster"
 MERGE_PATCH = "application/merge-patch+json"
 JSON_PATCH = "application/json-patch+json"
 APPLY_PATCH = "application/apply-patch+yaml"
+ONLY_METADATA = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
+"""Asks for a list whose items have nothing but their metadata, from a server that can do that."""
 MOST_PAGES = 400
 """Limit of a list: 100,000 objects. A tenant's server could otherwise send pages without end."""
 PAGE = 250
@@ -58,13 +60,13 @@ class KubeClient:
         return None if answer.status == 404 else _object(answer, f"getting {resource.kind} {name}")
 
     async def pages(
-        self, resource: Resource, namespace: str | None = None, *, labels: str = "", fields: str = "", page: int = PAGE
+        self, resource: Resource, namespace: str | None = None, *, labels: str = "", fields: str = "", page: int = PAGE, **how: Any
     ) -> AsyncIterator[Object]:
         """Every object that matches the selectors, with one page in memory at a time. Raises Unavailable if the list expires between pages."""
         token = ""
         for _ in range(MOST_PAGES):
             query = {"limit": str(page), "labelSelector": labels, "fieldSelector": fields, "continue": token}
-            answer = await self._call("GET", resource, namespace, query={k: v for k, v in query.items() if v})
+            answer = await self._call("GET", resource, namespace, query={k: v for k, v in query.items() if v}, **how)
             for item in answer.get("items") or ():
                 yield item
             token = (answer.get("metadata") or {}).get("continue") or ""
@@ -137,11 +139,13 @@ class KubeClient:
         uid: str | None = None,
         version: str | None = None,
         at_once: bool = False,
+        orphan: bool = False,
     ) -> bool:
         """Delete an object, with `at_once` without its grace period. Returns False if it did not exist. Raises Conflict if UID or resourceVersion
-        differ."""
+        differ. With `orphan`, what it owns stays."""
         preconditions = {k: v for k, v in (("uid", uid), ("resourceVersion", version)) if v}
         body: Object = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions, "propagationPolicy": "Background"}
+        body |= {"propagationPolicy": "Orphan"} if orphan else {}
         body |= {"gracePeriodSeconds": 0} if at_once else {}
         return (await self._send("DELETE", resource, namespace, name, body=body, accept=(404,))).status != 404
 
@@ -175,7 +179,7 @@ class KubeClient:
         content_type: str = "application/json",
         query: Mapping[str, str] | None = None,
         accept: tuple[int, ...] = (),
-        attempts: int | None = None,
+        **how: Any,
     ) -> Answer:
         path = resource.path(namespace, name, subresource)
         doing = _doing(verb, resource, namespace, name or _name_of(body), subresource)
@@ -186,7 +190,7 @@ class KubeClient:
             body=body,
             content_type=content_type,
             accept=accept,
-            attempts=attempts,
+            **how,
         )
 
     async def _request(

@@ -59,7 +59,11 @@ class Conflict(StateConflict):
 
 
 class NotFound(TerminalError):
-    """404. To handle an absent object use `KubeClient.find`."""
+    """404. To handle an absent object use `KubeClient.find`. `named`: the answer names the object, so its resource is served."""
+
+    def __init__(self, message: str, *, named: bool = False) -> None:
+        super().__init__(message)
+        self.named = named
 
 
 class Refused(TerminalError):
@@ -103,7 +107,7 @@ def error_of(answer: Answer, doing: str) -> SealError:
     reason = status.get("reason")
     match answer.status:
         case 404:
-            return NotFound(message)
+            return NotFound(message, named=bool(status.get("details")))
         case 409:
             return Conflict(message, exists=reason == "AlreadyExists")
         case 410:

@@ -10,9 +10,9 @@ from urllib.parse import urlencode
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.errors import SealError
 from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
-from sealcluster.core.objects import Object, printable
+from sealcluster.core.objects import Object, PodProblem, condition, printable
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, NETWORK_POLICIES, PODS, SERVICES
+from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, EVENTS, NETWORK_POLICIES, PODS, SERVICES
 from sealcluster.ssh.redact import Redactor
 
 log = logging.getLogger(__name__)
@@ -67,8 +67,8 @@ def _enforces_policies(daemon_set: Object) -> bool:
     return any(_POLICY_AGENTS.search(container.get("image", "")) for container in containers)
 
 
-async def first_pod_error(client: KubeClient, workload: Object) -> str:
-    """Return why the first pod of a workload that has an error crashes or cannot start; empty if none has one."""
+async def first_pod_error(client: KubeClient, workload: Object) -> PodProblem | None:
+    """Return why a pod of a workload crashes or cannot start, else why one waits for a Node, else why one was refused."""
     namespace, selector = workload["metadata"]["namespace"], workload["spec"]["selector"].get("matchLabels") or {}
     labels = ",".join(f"{key}={value}" for key, value in selector.items())
     pods = [pod async for pod in client.pages(PODS, namespace, labels=labels) if not _is_ready(pod)] if labels else []
@@ -77,8 +77,24 @@ async def first_pod_error(client: KubeClient, workload: Object) -> str:
         if container:
             error += f": {await _last_line(client, namespace, pod['metadata']['name'], container)}"
         if error:
-            return f"the pod {printable(pod['metadata']['name'])} {error}"
-    return ""
+            return PodProblem(f"the pod {printable(pod['metadata']['name'])} {error}")
+    for pod in pods:
+        scheduled = condition(pod, "PodScheduled")
+        if scheduled.get("status") == "False":
+            cause = printable(scheduled.get("message") or scheduled.get("reason"))
+            return PodProblem(f"the pod {printable(pod['metadata']['name'])} cannot be scheduled: {cause}", is_error=False)
+    refusal = condition(workload, "ReplicaFailure").get("message")
+    if not pods and workload["kind"] != "Deployment":
+        refusal = await _last_refusal(client, workload)
+    return PodProblem(f"a pod was refused: {printable(refusal)}", is_error=False) if refusal else None
+
+
+async def _last_refusal(client: KubeClient, workload: Object) -> str:
+    """Return why the workload's controller last could not create a pod. Only a Deployment has that in a condition."""
+    fields = f"regarding.uid={workload['metadata']['uid']},reason=FailedCreate"
+    events = [event async for event in client.pages(EVENTS, workload["metadata"]["namespace"], fields=fields)]
+    events.sort(key=lambda event: event.get("deprecatedLastTimestamp") or event.get("eventTime") or "")
+    return str(events[-1].get("note", "")) if events else ""
 
 
 def _full_name(found: Object) -> str:
@@ -119,8 +135,7 @@ async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyP
 
 
 def _is_ready(pod: Object) -> bool:
-    conditions = (pod.get("status") or {}).get("conditions") or ()
-    return any(condition.get("type") == "Ready" and condition.get("status") == "True" for condition in conditions)
+    return condition(pod, "Ready").get("status") == "True"
 
 
 def pod_error(pod: Object) -> tuple[str, str]:

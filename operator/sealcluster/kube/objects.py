@@ -2,18 +2,29 @@
 
 from __future__ import annotations
 
-import json
-import re
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError, UnknownKind
-from sealcluster.core.objects import Object, ObjectId, printable
+from sealcluster.core.objects import Object, ObjectId, printable, uid_of
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.discovery import resources_in, versions_beside
 from sealcluster.kube.errors import Conflict, NotFound, Refused, Unavailable
 from sealcluster.kube.resources import Resource
 
-_API_VERSION = re.compile(r"([a-z0-9][-a-z0-9.]*/)?[a-z][a-z0-9]*")
+
+@contextmanager
+def _failures_of_the_object() -> Iterator[None]:
+    """Tell a write that was not admitted from a failure of the API server, after which another one is asked."""
+    try:
+        yield
+    except Unavailable as error:
+        if "webhook" not in error.message:
+            raise
+        raise TransientError(error.message, reason=Reason.ADD_ON_FAILED) from error
+    except Refused as error:
+        raise TerminalError(error.message, reason=Reason.ADD_ON_FAILED) from error
 
 
 class Objects:
@@ -23,12 +34,26 @@ class Objects:
         self._resources: dict[tuple[str, str], Resource] = {}
 
     async def find(self, client: KubeClient, object_id: ObjectId) -> Object | None:
-        """Return the object; None if it does not exist, or the cluster does not know its kind."""
+        """Return the object; None if it does not exist, or the cluster does not know its kind.
+
+        If its version is not served, it is read in another one, because objects outlive the versions of their kind.
+        """
+        with suppress(UnknownKind):
+            return await self._find_in(client, object_id.api_version, object_id)
+        for api_version in await versions_beside(client, object_id.api_version):
+            with suppress(UnknownKind):
+                return await self._find_in(client, api_version, object_id)
+        return None
+
+    async def _find_in(self, client: KubeClient, api_version: str, object_id: ObjectId) -> Object | None:
+        """Return the object in this version; None if it does not exist. Raises UnknownKind if the version is not served."""
+        resource = await self._resource(client, api_version, object_id.kind)
         try:
-            resource = await self._resource(client, object_id.api_version, object_id.kind)
-        except UnknownKind:
-            return None
-        return await client.find(resource, object_id.name, object_id.namespace or "default")
+            return await client.get(resource, object_id.name, object_id.namespace or "default")
+        except NotFound as error:
+            if error.named:
+                return None
+            raise self._forget(api_version, object_id.kind) from error
 
     async def select(self, client: KubeClient, api_version: str, kind: str, namespace: str, labels: str) -> list[Object]:
         """Return the objects that match a label selector. The items of a list lack their kind, so it is added."""
@@ -41,41 +66,39 @@ class Objects:
             raise self._forget(api_version, kind) from error
 
     async def apply(self, client: KubeClient, manifest: Object) -> Object:
-        """Apply an object on the server. A failure of the object is told from one of the API server, after which another one is asked."""
+        """Apply an object on the server."""
         object_id = ObjectId.of(manifest)
         resource = await self._resource(client, object_id.api_version, object_id.kind)
         try:
-            return await client.apply(resource, dict(manifest), object_id.namespace or "default")
-        except Unavailable as error:
-            if "webhook" not in error.message:
-                raise
-            raise TransientError(error.message, reason=Reason.ADD_ON_FAILED) from error
+            with _failures_of_the_object():
+                return await client.apply(resource, dict(manifest), object_id.namespace or "default")
         except NotFound as error:
             self._forget(object_id.api_version, object_id.kind)
             raise TransientError(error.message, reason=Reason.ADD_ON_FAILED) from error
-        except Refused as error:
-            raise TerminalError(error.message, reason=Reason.ADD_ON_FAILED) from error
 
-    async def delete(self, client: KubeClient, object_id: ObjectId, uid: str) -> None:
+    async def mark(self, client: KubeClient, object_id: ObjectId, uid: str, metadata: Object) -> None:
+        """Patch the metadata of the object with this UID, unless it is gone or another one has its name."""
+        found = await self.find(client, object_id)
+        if found is None or uid_of(found) != uid:
+            return
+        resource = await self._resource(client, found["apiVersion"], object_id.kind)
+        with _failures_of_the_object():
+            await client.patch(resource, object_id.name, {"metadata": {**metadata, "uid": uid}}, object_id.namespace or "default")
+
+    async def delete(self, client: KubeClient, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
         """Delete the object with this UID, unless it is gone or another one has its name."""
         with suppress(UnknownKind, Conflict):
             resource = await self._resource(client, object_id.api_version, object_id.kind)
-            await client.delete(resource, object_id.name, object_id.namespace or "default", uid=uid)
+            with _failures_of_the_object():
+                await client.delete(resource, object_id.name, object_id.namespace or "default", uid=uid, orphan=orphan)
 
     async def _resource(self, client: KubeClient, api_version: str, kind: str) -> Resource:
         if (api_version, kind) in self._resources:
             return self._resources[api_version, kind]
-        if not _API_VERSION.fullmatch(api_version):
-            raise self._forget(api_version, kind)
-        group, _, version = api_version.rpartition("/")
-        try:
-            listed = json.loads(await client.raw(f"/apis/{api_version}" if group else f"/api/{version}"))["resources"]
-        except NotFound:
-            listed = []
-        for entry in listed:
-            if entry["kind"] == kind and re.fullmatch(r"[-a-z0-9]+", entry["name"]):  # subresources have a slash
-                self._resources[api_version, kind] = Resource(group, version, entry["name"], kind, bool(entry["namespaced"]))
-                return self._resources[api_version, kind]
+        for resource in await resources_in(client, api_version):
+            if resource.kind == kind:
+                self._resources[api_version, kind] = resource
+                return resource
         raise self._forget(api_version, kind)
 
     def _forget(self, api_version: str, kind: str) -> UnknownKind:

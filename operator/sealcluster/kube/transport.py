@@ -120,14 +120,22 @@ class Transport:
         return cls(configuration)
 
     async def request(
-        self, method: str, url: str, *, doing: str, content_type: str = "application/json", body: Any = None, seconds: float = 30.0
+        self,
+        method: str,
+        url: str,
+        *,
+        doing: str,
+        content_type: str = "application/json",
+        body: Any = None,
+        seconds: float = 30.0,
+        answer_type: str = "application/json",
     ) -> Answer:
         """Send one request and read the complete answer, whatever its status. Raises Unavailable without an answer within `seconds`."""
         async with self._free_connections:
-            return await self._request(method, url, doing, content_type, body, seconds)
+            return await self._request(method, url, doing, {"Content-Type": content_type, "Accept": answer_type}, body, seconds)
 
-    async def _request(self, method: str, url: str, doing: str, content_type: str, body: Any, seconds: float) -> Answer:
-        headers = {"Content-Type": content_type, "Accept": "application/json", "User-Agent": USER_AGENT, **await self._authorization()}
+    async def _request(self, method: str, url: str, doing: str, types: dict[str, str], body: Any, seconds: float) -> Answer:
+        headers = {**types, "User-Agent": USER_AGENT, **await self._authorization()}
         limits = aiohttp.ClientTimeout(total=seconds, sock_connect=min(seconds, 10.0))
         closed = Unavailable(f"{doing}: the connections to {self.server} were closed", retryable=False)
         if self._closed:

@@ -21,10 +21,10 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
-from sealcluster.core.objects import Object, ObjectId
+from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.core.ports.workload import Remains
-from sealcluster.kube import bootstrap_tokens
+from sealcluster.kube import bootstrap_tokens, discovery
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
@@ -276,12 +276,25 @@ class KubeWorkload:
         """Apply an object on the server, and return it as it is stored."""
         return await self._with_objects(lambda objects, client: objects.apply(client, manifest))
 
-    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
-        """Delete the object with this UID, if it still exists."""
-        await self._with_objects(lambda objects, client: objects.delete(client, object_id, uid))
+    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
+        """Set annotations and labels of the object with this UID, if it still exists."""
+        metadata = {"annotations": dict(annotations), "labels": dict(labels)}
+        await self._with_objects(lambda objects, client: objects.mark(client, object_id, uid, metadata))
 
-    async def pod_error(self, workload: Object) -> str:
-        """Return why a pod of this workload crashes or cannot start; empty if none does."""
+    async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
+        """Delete the object with this UID, if it still exists."""
+        await self._with_objects(lambda objects, client: objects.delete(client, object_id, uid, orphan=orphan))
+
+    async def dependents(self) -> tuple[Object, ...]:
+        """Return the kind and the metadata of all claims, and of all objects that name an owner."""
+        return await self._call(discovery.dependents)
+
+    async def api_versions(self) -> frozenset[str]:
+        """Return the served APIs as Helm names them."""
+        return await self._call(discovery.api_versions)
+
+    async def pod_problem(self, workload: Object) -> PodProblem | None:
+        """Return why a pod of this workload crashes, cannot start, waits for a Node or is refused; None if none does."""
         return await self._call(lambda client: first_pod_error(client, workload))
 
     async def _with_objects(self, work: Callable[[Objects, KubeClient], Awaitable[T]]) -> T:

@@ -17,7 +17,7 @@ from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.images import ConfigStrategy
 from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
-from sealcluster.core.errors import JobFailed, TerminalError
+from sealcluster.core.errors import JobFailed, SealError, TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.observed_cluster import is_add_on
@@ -26,13 +26,12 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
-from sealcluster.phases.base import Context, Phase, provisioning
+from sealcluster.phases.base import Context, Executor, Phase, provisioning
+from sealcluster.phases.steps.add_on_survey import Surveyor
 from sealcluster.phases.steps.add_ons import AddOnChange, add_on_job
 from sealcluster.rules import waits
-from sealcluster.rules.add_on_checks import check_application, check_version
-from sealcluster.rules.add_on_inputs import wanted_add_on
-from sealcluster.rules.add_ons import Need, Verdict, is_left_alone, judge_add_on
-from sealcluster.rules.application_commands import (
+from sealcluster.rules.add_ons.checks import check_application, check_version
+from sealcluster.rules.add_ons.commands import (
     application_digest,
     commands,
     digests_of_all_architectures,
@@ -41,16 +40,20 @@ from sealcluster.rules.application_commands import (
     job_name,
     raw_commands,
 )
-from sealcluster.rules.application_configs import NO_CONFIGS, configs_digest, configs_of
-from sealcluster.rules.application_waits import (
+from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest, configs_of
+from sealcluster.rules.add_ons.inputs import wanted_add_on
+from sealcluster.rules.add_ons.order import (
     KUBE_PROXY_START,
     TIMEOUT,
     images_before,
+    lacks_pod_network,
+    needed_for_network,
     wait_for_cluster,
     wait_for_earlier_add_on,
     wait_for_unreachable_runner,
 )
-from sealcluster.rules.applications import find_sealos_call, installs_tool
+from sealcluster.rules.add_ons.sealos_images import find_sealos_call, installs_tool
+from sealcluster.rules.add_ons.state import Need, Verdict, is_left_alone, judge_add_on
 from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd.restore import before_restore
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
@@ -69,7 +72,7 @@ class _Step:
 
     action: Action | None = None
     blocks_later: bool = False
-    """True if the applications after it wait. They wait for a change, but not for a repair or a removal."""
+    """True if the applications after it wait. They wait for a change, but not for a repair or a removal that has failed."""
 
 
 class ApplicationImages(Phase):
@@ -112,17 +115,22 @@ class ApplicationImages(Phase):
         actions: list[Action] = []
         problems: list[Problem] = []
         earlier_change: Wait | None = None
-        for image in images:
+        before_network: Wait | None = None
+        # Removals come first, because they make room. A later add-on goes before those whose controllers it may need.
+        removed = [image for image in reversed(images) if image not in view.applications]
+        for image in (*removed, *view.applications):
+            wait = before_network if needed_for_network(view, image) else earlier_change
             try:
-                step = self._next_step(view, image, earlier_change)
+                step = self._next_step(view, image, wait)
             except TerminalError as error:
-                problem = Problem(error.reason, error.message, phase=self.name, remedy=error.remedy, subject=image.name)
-                problems.append(problem)
-                step = _Step(blocks_later=True)
+                problems.append(self._problem(error, image.name))
+                step = _Step(blocks_later=image not in removed)
             if step.action is not None:
                 actions.append(step.action)
             if step.blocks_later:
                 earlier_change = waits.for_step(f"image {image.name}, which comes first", self.name, image.name)
+                if not _may_need_network(view, step.action):
+                    before_network = earlier_change
         unfinished = len(problems) + sum(not action.housekeeping for action in actions)
         return PhasePlan(tuple(actions), tuple(problems), done=len(images) - unfinished, total=len(images))
 
@@ -135,7 +143,8 @@ class ApplicationImages(Phase):
         if is_add_on(view.spec, image):
             verdict = judge_add_on(view, image)
             action = self._plan_add_on(view, image, verdict, earlier_change)
-            return _Step(action, blocks_later=verdict.need is Need.APPLY)
+            is_being_removed = verdict.need is Need.REMOVE and self.key("", REMOVE, image.name) not in view.failures
+            return _Step(action, blocks_later=verdict.need is Need.APPLY or is_being_removed)
         if not _commands_succeeded(view, image):
             _refuse_sealos_calls(view, image)
             return _Step(self._plan_commands(view, image, earlier_change), blocks_later=True)
@@ -158,7 +167,7 @@ class ApplicationImages(Phase):
             return None
         waiting_for = REACHABLE_API_SERVER if view.leader is None else wait_for_unreachable_runner(view, image)
         if verdict.need is Need.REMOVE:
-            waiting_for = waiting_for or _wait_for_installation(view, image)
+            waiting_for = waiting_for or _wait_for_installation(view, image) or self._wait_for_later_removal(view, image)
             return Action(self.name, REMOVE, why=verdict.text, waiting_for=waiting_for, subject=image.name)
 
         wanted = wanted_add_on(view, image.name)
@@ -183,6 +192,14 @@ class ApplicationImages(Phase):
         if runner is None:
             return action
         return replace(action, host=runner.name, job=add_on_job(image.name))
+
+    def _wait_for_later_removal(self, view: ClusterView, image: ImageInfo) -> Wait | None:
+        """Return the wait for the removal of a later add-on, whose custom resources may need this one's controller."""
+        for later in images_before(image, reversed(view.any_images)):
+            is_removable = later not in view.applications and is_add_on(view.spec, later) and not view.is_pod_network(later)
+            if is_removable and judge_add_on(view, later).need is Need.REMOVE:
+                return waits.for_step(f"the removal of {later.name}", self.name, later.name)
+        return None
 
     def _plan_commands(self, view: ClusterView, image: ImageInfo, earlier_change: Wait | None) -> Action:
         """Return the action that runs an application's commands, or that first installs a tool for them."""
@@ -233,6 +250,28 @@ class ApplicationImages(Phase):
             return replace(action, waiting_for=REACHABLE_API_SERVER)
         return replace(action, host=view.leader.name)
 
+    async def preview(self, executor: Executor, view: ClusterView, plan: PhasePlan) -> PhasePlan:
+        """Add to each step of an add-on what it takes over, deletes and keeps, and to the problems why it would be refused."""
+        if view.leader is None:
+            return plan
+        actions = []
+        problems = list(plan.problems)
+        for action in plan.actions:
+            if action.type not in (APPLY, REMOVE):
+                actions.append(action)
+                continue
+            details, errors = await Surveyor(executor, view, action.subject, action.host).preview()
+            if action.waiting_for:  # the steps before it may remove the cause
+                details += [f"as the cluster is now: {error.message}" for error in errors]
+            else:
+                problems += [replace(self._problem(error, action.subject), cluster=True) for error in errors]
+            actions.append(replace(action, details=tuple(details)))
+        return replace(plan, actions=tuple(actions), problems=tuple(problems))
+
+    def _problem(self, error: SealError, name: str) -> Problem:
+        is_terminal = isinstance(error, TerminalError)
+        return Problem(error.reason, error.message, phase=self.name, remedy=error.remedy, terminal=is_terminal, subject=name)
+
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Change an add-on, record an application's configs, or run the commands of an image."""
         if action.type in (APPLY, REMOVE):
@@ -282,16 +321,17 @@ class ApplicationImages(Phase):
 
     async def _change_add_on(self, context: Context, view: ClusterView, action: Action) -> None:
         """Remove an add-on and its record, or apply it and record the start and the result."""
-        change = AddOnChange(context, view, action.subject, action.host)
+        attempt = AddOnChange(context, view, action.subject, action.host)
+        change = await attempt.compute()
         if action.type is REMOVE:
-            await change.remove()
+            await attempt.remove(change)
             await context.executor.update_state(lambda state: state.without_guest(action.subject))
             return
         wanted = wanted_add_on(view, action.subject)
         started = GuestRecord(wanted.digest, STARTED, action.host, context.clock.now(), NO_CONFIGS, wanted.inputs)
         await self._record(context, wanted.image, started)
         try:
-            await change.apply(wanted)
+            await attempt.apply(change, wanted)
         except JobFailed as error:
             await self._record(context, wanted.image, replace(started, rc=error.exit_code or 1))
             raise
@@ -340,6 +380,12 @@ def _first_unready_add_on(view: ClusterView) -> ConditionValue | None:
 
 
 # --- what an application needs -------------------------------------------------------------------------------------
+def _may_need_network(view: ClusterView, action: Action | None) -> bool:
+    """Return True if applying an add-on has failed while the pod network is still to come. Its webhooks and hooks need one."""
+    has_failed = action is not None and action.type is APPLY and action.key in view.failures
+    return has_failed and lacks_pod_network(view)
+
+
 def _lacks_referenced_configs(view: ClusterView) -> bool:
     """Return True while a Secret or ConfigMap that the spec refers to cannot be read."""
     return any(problem.missing_text for problem in view.problems)

@@ -16,7 +16,7 @@ from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.facts import HostFacts, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
-from sealcluster.core.ops import Job, JobResult, Pieces
+from sealcluster.core.ops import File, Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
@@ -94,6 +94,10 @@ class Executor(Protocol):
 
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
         """Read small files from a claimed host. They may be secret."""
+        ...
+
+    async def render(self, host: str, parts: Sequence[str], files: Sequence[File], command: str) -> JobResult:
+        """Run a command that only reads, in a temporary copy of these parts and files on a claimed host."""
         ...
 
     async def refresh(self, host: str) -> None:
@@ -177,6 +181,10 @@ class Phase(ABC):
     @abstractmethod
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one action of this phase's plan."""
+
+    async def preview(self, executor: Executor, view: ClusterView, plan: PhasePlan) -> PhasePlan:
+        """Return the plan with the details and problems that take too long to find on every pass. It only reads."""
+        return plan
 
     def closing(self, view: ClusterView) -> tuple[Action, ...]:
         """Return the housekeeping that a command does last, also in a paused cluster."""

@@ -36,7 +36,7 @@ from sealcluster.phases.steps.conversion import convert, prepare
 from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.rules import waits
-from sealcluster.rules.add_on_checks import obstacles_to_upgrade
+from sealcluster.rules.add_ons.checks import obstacles_to_upgrade
 from sealcluster.rules.adoption.conversion import needs_preparation
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs

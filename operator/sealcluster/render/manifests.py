@@ -1,10 +1,7 @@
-"""Reads the objects of an add-on from its manifests and its Helm releases, and orders them for their installation. Pure."""
+"""Reads the objects of an add-on from its manifests, and orders them for their installation. Pure."""
 
 from __future__ import annotations
 
-import base64
-import json
-import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -23,23 +20,25 @@ def objects_in(texts: Mapping[str, str]) -> list[Object]:
     """Return the objects in these files, in the order of their names. A second document of an object is merged into the first."""
     found: dict[ObjectId, Object] = {}
     for path, text in sorted(texts.items()):
-        for manifest in _documents(path, text):
+        for manifest in documents(path, text):
             object_id = ObjectId.of(manifest)
             found[object_id] = merged(found.get(object_id), manifest, by_name=True)
     return list(found.values())
 
 
-def _documents(path: str, text: str) -> Iterator[Object]:
+def documents(path: str, text: str, *, generated_names: bool = False) -> Iterator[Object]:
+    """Yield the objects in one file. With `generated_names`, they may have `generateName` in place of a name."""
     try:
-        documents = yaml_reader.load_manifests(text, MAX_SIZE)
+        loaded = yaml_reader.load_manifests(text, MAX_SIZE)
     except yaml_reader.UNREADABLE as error:
         raise _unreadable(path, f"the manifest {yaml_reader.describe(error)}") from None
-    for number, document in enumerate(documents, 1):
-        is_list = str(field_at(document, "kind")).endswith("List") and isinstance(document.get("items"), list)
-        for item in document["items"] if is_list else [document]:
+    for number, document in enumerate(loaded, 1):
+        is_list = str(field_at(document, "kind")).endswith("List") and isinstance(document.get("items", ""), list | None)
+        for item in (document["items"] or ()) if is_list else [document]:
             if item is None:
                 continue
-            if not all(field_at(item, *field) for field in (["apiVersion"], ["kind"], ["metadata", "name"])):
+            name = "generateName" if generated_names and field_at(item, "metadata", "generateName") else "name"
+            if not all(field_at(item, *field) for field in (["apiVersion"], ["kind"], ["metadata", name])):
                 raise _unreadable(path, f"document {number} lacks apiVersion, kind or metadata.name")
             yield item
 
@@ -90,14 +89,15 @@ def stages(objects: Iterable[Object]) -> Stages:
     return Stages(tuple(definitions), tuple(ordinary), tuple(custom))
 
 
-def released_objects(record: Object) -> list[ObjectId]:
-    """Return the objects of one revision of a Helm release, from the Secret in which Helm records it."""
-    name = record["metadata"]["name"]
-    try:
-        packed = base64.b64decode(base64.b64decode(record["data"]["release"]))
-        release = json.loads(zlib.decompressobj(zlib.MAX_WBITS | 16).decompress(packed, MAX_SIZE))
-        text = str(release.get("manifest", ""))
-    except (AttributeError, KeyError, TypeError, ValueError, RecursionError, zlib.error):
-        remedy = "repair the release with Helm, or delete this Secret"
-        raise TerminalError(f"reading Helm's Secret {name}: it is damaged", reason=Reason.ADD_ON_FAILED, remedy=remedy) from None
-    return [ObjectId.of(each, record["metadata"]["namespace"]) for each in _documents(f"Helm's Secret {name}", text)]
+def defined_apis(objects: Iterable[Object]) -> frozenset[str]:
+    """Return the APIs that the definitions among these objects add, as `GROUP/VERSION` and `GROUP/VERSION/KIND`."""
+    found: set[str] = set()
+    for each in objects:
+        versions = field_at(each, "spec", "versions")
+        if each["kind"] != DEFINITION or not isinstance(versions, list):
+            continue
+        for version in versions:
+            if field_at(version, "served"):
+                api = f"{field_at(each, 'spec', 'group')}/{field_at(version, 'name')}"
+                found |= {api, f"{api}/{field_at(each, 'spec', 'names', 'kind')}"}
+    return frozenset(found)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 import tarfile
 import zlib
 from collections.abc import Callable, Iterable, Mapping
@@ -16,6 +17,11 @@ MAX_BYTES = 32 << 20
 """Total size of the files that are read from one archive."""
 MAX_SKIPPED = 256 << 20
 """Total size of the archive when it is unpacked."""
+MAX_DEPTH = 32
+"""Folders in the path of a file in a chart, through all its packed subcharts."""
+
+_DEFINITION = re.compile(r"(/charts/[^/]+)*/crds/.+\.(?i:yaml|yml|json)")
+_PACKED_SUBCHART = re.compile(r"(/charts/[^/._][^/]*)+\.tgz")
 
 
 def tar_files(archive: BinaryIO, wanted: Callable[[str], bool], what: str) -> dict[str, bytes]:
@@ -37,12 +43,25 @@ def tar_files(archive: BinaryIO, wanted: Callable[[str], bool], what: str) -> di
     return files
 
 
+def may_hold_definitions(path: str) -> bool:
+    """Return True if this file of a chart is in a folder `crds`, or is a packed chart, which may have one."""
+    return "/crds/" in path or path.endswith(".tgz")
+
+
 def chart_definitions(charts: Iterable[Chart], files: Mapping[str, bytes]) -> dict[str, str]:
-    """Return the manifests in the folder `crds` of each chart, by path. `files` are those of the image. Subcharts are left to Helm."""
-    found: dict[str, bytes] = {}
+    """Return the manifests in the folders `crds` of the charts and all their subcharts, by path. `files` are those of the image."""
+    found: dict[str, str] = {}
     for chart in charts:
-        if chart.path in files:
-            packed = tar_files(io.BytesIO(files[chart.path]), lambda path: path.split("/")[1:2] == ["crds"], chart.path)
-            found |= {f"{chart.path}/{path}": data for path, data in packed.items()}
-        found |= {path: data for path, data in files.items() if path.startswith(f"{chart.path}/crds/")}
-    return {path: data.decode(errors="replace") for path, data in found.items() if path.endswith((".yaml", ".yml", ".json"))}
+        pending = [(path.removeprefix(chart.path), data) for path, data in files.items() if f"{path}/".startswith(f"{chart.path}/")]
+        left = MAX_SKIPPED
+        while pending:
+            path, data = pending.pop()
+            left -= len(data)
+            if left < 0 or path.count("/") > MAX_DEPTH:
+                raise TerminalError(f"reading {chart.path}: its subcharts are too large or too deep", reason=Reason.UNSUPPORTED_IMAGE)
+            if _DEFINITION.fullmatch(path):
+                found[chart.path + path] = data.decode(errors="replace")
+            elif not path or _PACKED_SUBCHART.fullmatch(path):
+                packed = tar_files(io.BytesIO(data), may_hold_definitions, chart.path + path)
+                pending += [(f"{path}/{name.partition('/')[2]}", content) for name, content in packed.items()]
+    return found

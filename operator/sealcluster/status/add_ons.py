@@ -12,7 +12,7 @@ from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.application_images import ApplicationImages
-from sealcluster.rules.add_ons import Verdict, judge_add_on
+from sealcluster.rules.add_ons.state import Verdict, judge_add_on
 from sealcluster.status.conditions import shorten
 
 

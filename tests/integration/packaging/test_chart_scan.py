@@ -8,7 +8,7 @@ from sealcluster.core.ports import PullAuth
 from sealcluster.images.assembly.chart_scan import scan_chart
 from sealcluster.images.errors import InvalidReference
 from sealcluster.images.settings import ImageSettings
-from sealcluster.rules.chart_scans import scan_with_values
+from sealcluster.rules.add_ons.chart_scans import scan_with_values
 from unit.core.views import view
 from unit.images.builders import files, sha
 from unit.images.test_built_in import opened

@@ -1,5 +1,7 @@
 """What the scenarios of add-ons share."""
 
+import pytest
+
 from sealcluster.api.conditions import ConditionType
 from sim.simulate import cluster, simulate
 from sim.updates.common import images
@@ -62,3 +64,33 @@ def reasons_in_plans(sim):
     found = set()
     sim.each.append(lambda r: found.update(a.why for plan in r.plans.values() for a in plan.actions if a.phase == "application-images"))
     return found
+
+
+async def refused_edit(sim, spec, text):
+    """Submit a spec that is refused with this text before any write, and return the problem."""
+    since = mark(sim)
+    sim.submit(spec)
+    await sim.until(lambda r: r.view.generation == sim.desired.generation, SOON)
+    problem = await refusal(sim, text)
+    assert writes(sim, since) == []
+    return problem
+
+
+async def acknowledge(sim, problem):
+    """Follow the remedy of a problem that asks for an acknowledgement, and wait for the change."""
+    add_ons.give_up(sim, problem.message)
+    name, value = problem.remedy.rpartition(" ")[2].split("=")
+    sim.submit(sim.desired.spec, annotations={name: value})
+    await sim.settled(3 * MINUTE)
+
+
+def names(sim, kind):
+    """Return the sorted names of the cluster's objects of a kind."""
+    return sorted(key.name for key in sim.kube.objects if key.kind == kind)
+
+
+def ref(name, version="v1"):
+    return add_ons.entry(name, version)["ref"]
+
+
+each_form = pytest.mark.parametrize("push", [add_ons.push_chart, add_ons.push_manifests], ids=["chart", "manifests"])

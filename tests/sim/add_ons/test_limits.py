@@ -9,11 +9,11 @@ from sealcluster.api import AddOnState
 from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
 from sealcluster.core.observed_cluster import NETWORK
-from sealcluster.phases.steps.add_ons import DEFAULT_CLASS
+from sealcluster.rules.add_ons.consent import DEFAULT_CLASS
 from sim.add_ons.common import MINUTE, SOON, having, mark, refusal, simulate_with, state_of, writes
 from sim.simulate import cluster, simulate
 from sim.updates.common import Watch, images, versions
-from simulator.add_ons import api, deployment, entry, greeting, manifest, settings
+from simulator.add_ons import api, deployment, entry, greeting, manifest, push, settings
 from simulator.model.catalog import add_on
 
 
@@ -138,3 +138,12 @@ def test_an_interrupted_repair_goes_on_while_an_upgrade_is_held():
         await sim.until(lambda r: state_of(r, "shop") is AddOnState.READY, SOON)
 
     simulate_with([entry("shop")], scenario, {SUPPORTED_KUBERNETES: "<1.35.0"})
+
+
+def test_an_add_on_that_needs_the_pod_network_and_comes_before_it_lets_it_pass():
+    async def scenario(sim):
+        push(sim)
+        assert state_of(await sim.settled(SOON), "shop") is AddOnState.READY
+
+    kubernetes, network = images()
+    simulate(cluster("m1", images=[kubernetes, entry("shop"), network]), scenario)

@@ -40,6 +40,12 @@ def test_add_ons_follow_the_spec_between_other_operations(seed):
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("seed", [90001, 90002, 90003])
+def test_no_edit_of_an_entry_costs_data_unasked(seed):
+    assert day_two.run(seed)[0].problems == []
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", [80001, 80004], ids=["a task beside the restart of kube-proxy", "a stored gate and old records"])
 def test_dropped_gates_and_lost_workloads_between_other_operations(seed):
     assert day_two.run(seed)[0].problems == []

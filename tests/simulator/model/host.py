@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
+import shlex
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import Outcome
-from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, is_repeatable, secrets_of
+from sealcluster.core.ops import Claim, CleanHost, File, Job, JobResult, PutFiles, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, OnStored
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
@@ -23,8 +24,9 @@ from sealcluster.rules.distribute_registry import COPY_JOB
 from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
-from simulator.model import foreign, login, observe
-from simulator.model.execution import Execution
+from simulator.model import foreign, helm, login, observe
+from simulator.model.content_ops import unpack
+from simulator.model.execution import Execution, Failed
 from simulator.model.interpreter import carry_out
 from simulator.model.jobs import JobRun
 from simulator.model.machine import Machine
@@ -240,6 +242,17 @@ class ModelHost:
         machine = await self._connect("connect")
         self._check_owner(machine, cluster_id, "reading files")
         return {path: machine.files.text(path) for path in paths if machine.files.exists(path)}
+
+    async def render(self, parts: Sequence[bytes], files: Sequence[File], command: str, cluster_id: str) -> JobResult:
+        """Run `helm template` on these parts and files."""
+        machine = await self._connect("connect")
+        self._check_owner(machine, cluster_id, "rendering an add-on")
+        texts = {path: data.decode() for part in parts for path, data, _ in unpack(part)}
+        texts |= {file.path: file.content.decode() for file in files}
+        try:
+            return JobResult(0, output=helm.template(Execution(self.model, machine, Job("", "", PutFiles())), texts, shlex.split(command)))
+        except Failed as error:
+            return JobResult(error.rc, str(error))
 
     def _check_owner(self, machine: Machine, cluster_id: str, doing: str, step: str | None = None) -> None:
         if machine.owner is None:

@@ -1,16 +1,18 @@
-"""Objects of any kind in a cluster's API: definitions, namespaces, webhooks and workloads, with their delays and refusals."""
+"""Objects of any kind in a cluster's API: definitions, namespaces, webhooks, workloads and the garbage collector, with delays and refusals."""
 
 from __future__ import annotations
 
 import copy
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from typing import TYPE_CHECKING, Any
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError, UnknownKind
-from sealcluster.core.objects import DEFINITION, Object, ObjectId
+from sealcluster.core.objects import CLAIM, DEFINITION, Object, ObjectId, field_at, owner_references
+from sealcluster.render.manifests import defined_apis
 from simulator.fake_api.patches import merge
 
 if TYPE_CHECKING:
@@ -18,11 +20,16 @@ if TYPE_CHECKING:
     from simulator.model.model import Model
 
 WEBHOOK = "ValidatingWebhookConfiguration"
-WORKLOADS = ("Deployment", "DaemonSet")
+WORKLOADS = ("Deployment", "DaemonSet", "StatefulSet")
 WITH_DATA = (DEFINITION, "Namespace", "PersistentVolume", "PersistentVolumeClaim")
-"""Only a person may delete objects of these kinds."""
+"""Only a person may delete objects of these kinds, or agree to that."""
 PERSON = "kubectl"
 """The field manager of a person."""
+
+CONTROLLER = "controller"
+"""The field manager of what controllers make."""
+PRECIOUS = "example.com/precious"
+"""Label of a person's object that nobody else may change or delete without the person's agreement."""
 
 _NAMESPACED = {
     ("v1", "Namespace"): False,
@@ -34,6 +41,8 @@ _NAMESPACED = {
     ("v1", "PersistentVolumeClaim"): True,
     ("apps/v1", "Deployment"): True,
     ("apps/v1", "DaemonSet"): True,
+    ("apps/v1", "StatefulSet"): True,
+    ("batch/v1", "Job"): True,
     ("storage.k8s.io/v1", "StorageClass"): False,
     ("storage.k8s.io/v1", "VolumeAttachment"): False,
     ("apiextensions.k8s.io/v1", DEFINITION): False,
@@ -53,6 +62,8 @@ class StoredObject:
     generation: int = 0
     works_at: float = 0.0
     """When its controller has carried out its latest spec."""
+    given_up: bool = False
+    """True once a person has agreed to lose it."""
 
     @property
     def body(self) -> dict[str, Any]:
@@ -92,24 +103,82 @@ class ObjectApi:
             stored.generation += 1
             stored.works_at = self.model.now() + self.model.timing.sample("workload" if key.kind in WORKLOADS else "definition", key.name)
         if stored.body != former:
+            self._check_right(key, stored, "changed")
             self.model.note(f"{self.manager}: {'changes' if former else 'creates'} {key}")
         if (key.kind, key.name) == ("DaemonSet", "cni"):
             self.kube.cni, self.kube.network_deleted = True, False
+        if key.kind == "StatefulSet":
+            self._reconcile_claims(key, former)
         return self._served(key)
 
-    def delete(self, object_id: ObjectId, uid: str = "") -> None:
-        """Delete the object, and what is in a namespace or of a definition's kind. With `uid`, only if it has that one."""
+    def mark(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
+        """Patch annotations and labels. As on a real server, a patch owns only the fields that it changes."""
+        key = self._key(object_id)
+        if key is None or key not in self.kube.objects or self.kube.objects[key].uid != uid:
+            return
+        stored = self.kube.objects[key]
+        for section, given in (("annotations", annotations), ("labels", labels)):
+            for name, value in given.items():
+                if field_at(stored.body, "metadata", section, name) == value:
+                    continue
+                for fields in stored.fields.values():
+                    fields["metadata"].get(section, {}).pop(name, None)
+                if value is not None:
+                    stored.fields["patch"] = merge(stored.fields.get("patch", {}), {"metadata": {section: {name: value}}})
+                self.model.note(f"{self.manager}: marks {key}")
+
+    def delete(self, object_id: ObjectId, uid: str = "", *, orphan: bool = False) -> None:
+        """Delete the object, what is in a namespace or of a definition's kind, and unless `orphan` is set what has no other owner.
+
+        With `uid`, only if it has that one.
+        """
         key = self._key(object_id)
         if key is None or key not in self.kube.objects or uid not in ("", self.kube.objects[key].uid):
             return
-        if key.kind in WITH_DATA and self.manager != PERSON:
-            self.model.violate(f"{self.manager} has deleted the {key}")
+        deleted = self.kube.objects.pop(key)
+        self._check_right(key, deleted, "deleted")
         self.model.note(f"{self.manager}: deletes {key}")
-        body = self.kube.objects.pop(key).body
-        for other in list(self.kube.objects):
+        for other, stored in list(self.kube.objects.items()):
             is_inside = key.kind == "Namespace" and other.namespace == key.name
-            if is_inside or (key.kind == DEFINITION and other.group_kind == _defined(body)):
-                del self.kube.objects[other]
+            is_garbage = _loses_last_owner(stored, deleted.uid) and not orphan
+            if is_inside or is_garbage:
+                self.delete(other)
+            elif key.kind == DEFINITION and other.group_kind == _defined(deleted.body):
+                self.kube.objects.pop(other, None)
+
+    def _check_right(self, key: ObjectId, stored: StoredObject, verb: str) -> None:
+        """Record a violation if this manager has done what only a person may do."""
+        is_data_lost = verb == "deleted" and key.kind in WITH_DATA
+        is_precious = field_at(stored.fields.get(PERSON), "metadata", "labels", PRECIOUS)
+        if (is_data_lost or is_precious) and self.manager != PERSON and not stored.given_up:
+            self.model.violate(f"{self.manager} has {verb} the {key}")
+
+    def _reconcile_claims(self, key: ObjectId, former: Object) -> None:
+        """Make the claims of a StatefulSet, and follow its policy for them."""
+        stored = self.kube.objects[key]
+        spec = stored.body["spec"]
+        policy = spec.get("persistentVolumeClaimRetentionPolicy", {})
+        owners = [{"apiVersion": key.api_version, "kind": key.kind, "name": key.name, "uid": stored.uid}]
+        replicas = spec.get("replicas", 1)
+        for template in spec.get("volumeClaimTemplates", ()):
+            for ordinal in range(max(replicas, field_at(former, "spec", "replicas") or 0)):
+                metadata = {"namespace": key.namespace, "name": f"{template['metadata']['name']}-{key.name}-{ordinal}"}
+                references = {"ownerReferences": owners if policy.get("whenDeleted") == "Delete" else []}
+                claim = {"apiVersion": "v1", "kind": CLAIM, "metadata": {**metadata, **references}, "spec": {}}
+                if ordinal < replicas:
+                    ObjectApi(self.model, self.kube, CONTROLLER).apply(claim)
+                elif policy.get("whenScaled") == "Delete":
+                    self.delete(ObjectId.of(claim))
+
+    def dependents(self) -> tuple[Object, ...]:
+        """Return the metadata of the claims, and of the objects that name an owner."""
+        found = (each for each in map(self._served, sorted(self.kube.objects)) if each["kind"] == CLAIM or owner_references(each))
+        return tuple({name: each[name] for name in ("apiVersion", "kind", "metadata")} for each in found)
+
+    def api_versions(self) -> frozenset[str]:
+        """Return the served APIs as Helm names them."""
+        built_in = (name for version, kind in _NAMESPACED for name in (version, f"{version}/{kind}"))
+        return defined_apis(self.select("apiextensions.k8s.io/v1", DEFINITION)).union(built_in)
 
     def pod_error(self, workload: Object) -> str:
         """Return why the pods of a workload crash; empty if they do not."""
@@ -160,10 +229,14 @@ class ObjectApi:
         body["metadata"] |= {"uid": stored.uid, "generation": stored.generation, "managedFields": [{"manager": m} for m in stored.fields]}
         if key.kind == DEFINITION:
             body["status"] = {"conditions": [{"type": "Established", "status": str(stored.works_at <= self.model.now())}]}
+        elif key.kind == "Job" and stored.works_at + body["spec"].get("seconds", 0) <= self.model.now():
+            body["status"] = {
+                "conditions": [{"type": "Failed" if key.name in self.kube.crashing_workloads else "Complete", "status": "True"}]
+            }
         elif key.kind in WORKLOADS:
             wanted = body["spec"].get("replicas", 1)
             ready = wanted if self.is_ready(key) else 0
-            if key.kind == "Deployment":
+            if key.kind != "DaemonSet":
                 counts = {"replicas": wanted, "updatedReplicas": wanted, "readyReplicas": ready}
             else:
                 counts = {"desiredNumberScheduled": wanted, "updatedNumberScheduled": wanted, "numberReady": ready}
@@ -174,3 +247,13 @@ class ObjectApi:
 def _defined(definition: Object) -> tuple[str, str]:
     """Return the group and the kind that a definition adds."""
     return definition["spec"]["group"], definition["spec"]["names"]["kind"]
+
+
+def _loses_last_owner(stored: StoredObject, uid: str) -> bool:
+    """Take the reference to a deleted owner off an object, and return True if that was its only one."""
+    owners = set()
+    for fields in stored.fields.values():
+        if references := owner_references(fields):
+            owners |= {each["uid"] for each in references}
+            fields["metadata"]["ownerReferences"] = [each for each in references if each["uid"] != uid]
+    return owners == {uid}

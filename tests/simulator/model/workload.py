@@ -10,7 +10,7 @@ from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
-from sealcluster.core.objects import Object, ObjectId
+from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from sealcluster.core.ports.workload import Remains
@@ -224,13 +224,26 @@ class ModelWorkload:
         """Apply an object on the server."""
         return self._objects(await self._writable(f"applying {ObjectId.of(manifest)}")).apply(manifest)
 
-    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
-        """Delete an object if its UID matches."""
-        self._objects(await self._kube(f"deleting {object_id}")).delete(object_id, uid)
+    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
+        """Patch the metadata of an object if its UID matches."""
+        self._objects(await self._writable(f"patching {object_id}")).mark(object_id, uid, annotations, labels)
 
-    async def pod_error(self, workload: Object) -> str:
+    async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
+        """Delete an object if its UID matches."""
+        self._objects(await self._kube(f"deleting {object_id}")).delete(object_id, uid, orphan=orphan)
+
+    async def dependents(self) -> tuple[Object, ...]:
+        """Return the metadata of the claims, and of the objects that name an owner."""
+        return self._objects(await self._kube("listing all kinds")).dependents()
+
+    async def api_versions(self) -> frozenset[str]:
+        """Return the served APIs."""
+        return self._objects(await self._kube("listing the APIs")).api_versions()
+
+    async def pod_problem(self, workload: Object) -> PodProblem | None:
         """Return why the pods of a workload crash."""
-        return self._objects(await self._kube(f"listing the pods of {ObjectId.of(workload)}")).pod_error(workload)
+        error = self._objects(await self._kube(f"listing the pods of {ObjectId.of(workload)}")).pod_error(workload)
+        return PodProblem(error) if error else None
 
     def _objects(self, kube: ModelKube) -> ObjectApi:
         return ObjectApi(self._model, kube, "sealcluster")

@@ -13,8 +13,8 @@ from sealcluster.core.objects import ObjectId
 from sealcluster.images.assembly.scan import Findings
 from sealcluster.images.errors import DigestMismatch, UnsupportedImage
 from sealcluster.render.manifests import objects_in, stages
-from sealcluster.rules.add_on_checks import check_application
-from sealcluster.rules.add_on_inputs import wanted_add_on
+from sealcluster.rules.add_ons.checks import check_application
+from sealcluster.rules.add_ons.inputs import wanted_add_on
 from unit.core.views import spec, view
 from unit.images.test_built_in import KUBERNETES, build, rebuild
 from unit.images.upstream import ADD_ON_CONTAINERS, CILIUM_CHART, DOCUMENTS, METALLB_MANIFEST

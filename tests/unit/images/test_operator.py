@@ -17,7 +17,7 @@ from sealcluster.core.builtin import inputs_of
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt, ImageNotFound, UnsupportedImage
 from sealcluster.images.operator import layers, package
 from sealcluster.images.operator.chart import with_image
-from sealcluster.rules.add_on_inputs import wanted_add_on
+from sealcluster.rules.add_ons.inputs import wanted_add_on
 from unit.core.views import spec, view
 from unit.images.test_built_in import KUBERNETES, build, rebuild
 from unit.images.upstream import PYTHON, WHEELS

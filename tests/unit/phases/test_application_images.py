@@ -6,7 +6,7 @@ import pytest
 
 from sealcluster.core.images import NETWORK, ImageInfo
 from sealcluster.phases.application_images import ApplicationImages
-from sealcluster.rules.application_waits import KUBE_PROXY_START
+from sealcluster.rules.add_ons.order import KUBE_PROXY_START
 from unit.core.views import host, running_view
 
 REGISTRY = "the registry to hold the images"

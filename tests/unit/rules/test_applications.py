@@ -3,7 +3,7 @@
 import pytest
 
 from sealcluster.core.images import ImageInfo
-from sealcluster.rules.applications import find_sealos_call, installs_tool
+from sealcluster.rules.add_ons.sealos_images import find_sealos_call, installs_tool
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,10 @@ CONTROLLERS = (
     "clusterrole-aggregation-controller",
     "deployment-controller",
     "replicaset-controller",
+    "statefulset-controller",
+    "persistentvolumeclaim-protection-controller",
 )
-"""Controllers that a management plane needs. It has no nodes and no volumes, and runs no pods."""
+"""Controllers that a management plane and the tests of add-ons need. It has no nodes and no volumes, and runs no pods."""
 
 
 def etcd(binary: Path, folder: Path, ports: PlanePorts) -> list[str]:
@@ -52,6 +54,9 @@ def apiserver(binary: Path, pki: PlanePki, ports: PlanePorts) -> list[str]:
         f"--service-account-signing-key-file={pki.service_account_key}",
         "--service-cluster-ip-range=10.0.0.0/24",
         "--authorization-mode=RBAC",
+        "--allow-privileged",
+        # Without this, it would call webhooks and extensions of the API at Service addresses, which are not on loopback.
+        "--enable-aggregator-routing",
         "--endpoint-reconciler-type=none",
         "--shutdown-delay-duration=0s",
     ]

@@ -242,6 +242,12 @@ OPERATION: Mapping[Reason, Entry] = {
         "A command of an application image failed. The images after it wait.",
         "Read the command's last lines in status.lastFailure. SealCluster retries.",
     ),
+    Reason.ADD_ON_NEEDS_CONSENT: for_cluster(
+        C.GUESTS_APPLIED,
+        TERMINAL,
+        "The change of an add-on would cost data, take over what belongs to somebody else, or uninstall a chart with delete hooks.",
+        "Read the whole change with `sealcluster plan` or `sealcluster logs`. Undo the edit, or agree as the message says.",
+    ),
     Reason.ADD_ON_FAILED: for_cluster(
         C.GUESTS_APPLIED,
         TRANSIENT,
@@ -251,7 +257,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.ADD_ON_UNHEALTHY: for_cluster(
         C.GUESTS_APPLIED,
         DEGRADED,
-        "An add-on is applied, but one of its workloads is not ready.",
+        "An add-on is applied, but one of its workloads or custom resources is not ready.",
         "Look at the workload that the message names, with `kubectl describe` and `kubectl logs`.",
     ),
     Reason.CERTIFICATE_FAILED: for_host(

@@ -112,7 +112,7 @@ def _read(context: Context, records: Records, applied: SealCluster, file: Path) 
 
 def _show_plan(context: Context, records: Records, applied: SealCluster, request: Request, wait: WaitOptions) -> None:
     lost = acknowledge(request.cluster.metadata.annotations, wait.lost_hosts) if wait.lost_hosts else {}
-    show(plan_table.lines(observe(context, replace(request, cluster=annotated(request.cluster, lost)))))
+    show(plan_table.lines(observe(context, replace(request, cluster=annotated(request.cluster, lost)), previews=True)))
     state, _ = context.environment.run(records.management.load_state())
     confirm_removals(request.cluster, applied, state, yes=True)  # only names them: the question about the plan follows
 

@@ -45,7 +45,7 @@ def plan(
             raise typer.Exit(errors.DIFFERENT)
         return
     request = make_request(context, cluster, file, login, registries)
-    report = observe(context, request)
+    report = observe(context, request, previews=True)
     found = compare(context, request, report.view)
     stopping = [each for each in found if each.outcome is Outcome.STOPS]
     if output.format is Format.TEXT:

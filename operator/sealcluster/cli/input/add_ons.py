@@ -17,7 +17,7 @@ from sealcluster.core.errors import invalid_spec
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.objects import field_at
 from sealcluster.render.manifests import merged
-from sealcluster.rules.add_on_checks import release_for
+from sealcluster.rules.add_ons.checks import release_for
 
 STANDARD = "standard"
 _POLICIES = "kube-network-policies"

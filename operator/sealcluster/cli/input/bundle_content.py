@@ -15,7 +15,7 @@ from sealcluster.core.ports import PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.images.reference import ArchiveReference, parse_reference
 from sealcluster.kube.secret_data import registry_auths
-from sealcluster.rules.chart_scans import missing_values, scan_with_values
+from sealcluster.rules.add_ons.chart_scans import missing_values, scan_with_values
 
 
 def bundle_content(file: Path) -> tuple[list[tuple[str, Origin]], PullAuth]:

@@ -38,6 +38,7 @@ def document(report: Report) -> dict[str, Any]:
                 "awaits": _awaited(action),
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
+                **({"details": list(action.details)} if action.details else {}),
             }
             for action in steps(report)
         ],
@@ -72,6 +73,7 @@ def lines(report: Report) -> list[str]:
             found.append(host or "cluster")
             for action in own:
                 found.append(next(drawn))
+                found += [f"    {line}" for line in action.details]
                 found += [f"    will be blocked by {report.blocked_by(action)}"] if report.blocked_by(action) else []
         found.append("more steps follow once these are done")
     elif not report.problems:

@@ -14,7 +14,7 @@ from sealcluster.core.identity import Identity
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
-from sealcluster.core.ops import Job, JobResult
+from sealcluster.core.ops import File, Job, JobResult
 from sealcluster.core.paths import ADDRESS_UNIT, SNAPSHOT_TIMER
 
 OnStored = Callable[[int], None]
@@ -178,6 +178,13 @@ class HostPort(Protocol):
 
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         """Return the texts of those of these small files that exist. They may be secret. Raises the same errors as `send`."""
+        ...
+
+    async def render(self, parts: Sequence[bytes], files: Sequence[File], command: str, cluster_id: str) -> JobResult:
+        """Run a command that only reads the cluster, in a temporary directory with these parts and files, and return what it printed.
+
+        An exit code other than 0 is a result, not an error. Raises the same errors as `send`.
+        """
         ...
 
     async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = ...) -> int:

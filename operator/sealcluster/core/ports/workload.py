@@ -8,7 +8,7 @@ from typing import Protocol
 
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
-from sealcluster.core.objects import Object, ObjectId
+from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports.hosts import HostTarget
 from sealcluster.core.ports.pki import PKI
 
@@ -119,7 +119,7 @@ class Workload(Protocol):
         ...
 
     async def find_object(self, object_id: ObjectId) -> Object | None:
-        """Return the object; None if it does not exist, or the cluster does not know its kind."""
+        """Return the object, in another version if its own is not served; None if it does not exist, or the cluster does not know its kind."""
         ...
 
     async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
@@ -130,12 +130,24 @@ class Workload(Protocol):
         """Apply an object on the server, and take its fields from other managers. Returns it as it is stored. Raises UnknownKind."""
         ...
 
-    async def delete_object(self, object_id: ObjectId, uid: str) -> None:
-        """Delete the object with this UID, if it still exists. What it owns goes with it."""
+    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
+        """Set annotations and labels of the object with this UID, if it still exists. None removes one. No apply withdraws them."""
         ...
 
-    async def pod_error(self, workload: Object) -> str:
-        """Return why a pod of this Deployment, DaemonSet or StatefulSet crashes or cannot start; empty if none does."""
+    async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
+        """Delete the object with this UID, if it still exists. What it owns goes with it, unless `orphan` is set."""
+        ...
+
+    async def dependents(self) -> tuple[Object, ...]:
+        """Return the kind and the metadata of all claims, and of all objects that name an owner."""
+        ...
+
+    async def api_versions(self) -> frozenset[str]:
+        """Return the served APIs as Helm names them: `GROUP/VERSION` and `GROUP/VERSION/KIND`."""
+        ...
+
+    async def pod_problem(self, workload: Object) -> PodProblem | None:
+        """Return why a pod of this workload or Job crashes, cannot start, waits for a Node or is refused; None if none does."""
         ...
 
 

@@ -2,13 +2,9 @@
 # Besides its own inputs, each has the variables R, N and S (see base.sh), d (the job directory), and those of journal.sh.
 # Exit codes: 66 an input is missing, 69 a service or tool is unavailable, 73 a file cannot be made, 75 a lock is held,
 # 77 the host belongs to another cluster.
+# Uses: proxy
 umask 022
 
-# With a proxy for the whole host, kubeadm and kubectl must still reach the cluster directly. Built-in images write this file.
-bypass_proxy() {
-	# shellcheck source=/dev/null
-	[ ! -r "$1/etc/profile.d/zz-kubernetes-no-proxy.sh" ] || . "$1/etc/profile.d/zz-kubernetes-no-proxy.sh"
-}
 bypass_proxy "$R"
 
 fail() {

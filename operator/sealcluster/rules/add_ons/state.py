@@ -6,15 +6,18 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from sealcluster.api import AddOnState, ApplicationMode
+from sealcluster.api import AddOnState, ApplicationMode, TakeOver
+from sealcluster.api.built_in import add_on_name
 from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.objects import short_list
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.add_on_inputs import VALUE_PREFIX, VERSION, wanted_add_on
+from sealcluster.rules.add_ons.inputs import VALUE_PREFIX, VERSION, wanted_add_on
 
 START_TIME = 600.0
 """Seconds after a change during which workloads without an error count as starting. They may be pulling images."""
-_MAX_LISTED = 3
+REPORT_TIME = 15.0
+"""Seconds after a change within which the controller of a new custom resource is expected to say whether it is ready."""
 
 
 class Need(Enum):
@@ -52,9 +55,12 @@ def is_left_alone(view: ClusterView, name: str) -> bool:
     if entry is None or entry.mode is not ApplicationMode.INSTALL_ONCE:
         return False
     facts = current_facts(view, name)
-    if facts is not None and facts.digest:  # the cluster has it, even if the records were lost
-        return True
     record = view.state.guests.get(name)
+    is_from_deleted_entry = record is not None and bool(record.abandoned)
+    if is_from_deleted_entry and facts is not None and facts.gone:
+        return False
+    if facts is not None and facts.digest and not facts.gone:  # the cluster has it, even if the records were lost
+        return True
     return record is not None and record.rc == 0
 
 
@@ -80,16 +86,20 @@ def judge_add_on(view: ClusterView, image: ImageInfo) -> Verdict:
         return Verdict(AddOnState.UNMANAGED, f"{facts.tracked}, so SealCluster changes nothing")
     lacks_referenced_configs = any(problem.missing_text for problem in view.problems)
     if lacks_referenced_configs:  # its desired state is unknown, so only its health is judged
-        return _judge_workloads(view, facts, record.time)
+        return _judge_workloads(view, image, facts, record.time)
 
     wanted = wanted_add_on(view, image.name)
     if record.digest != wanted.digest:
         return Verdict(AddOnState.PENDING, _describe_change(record.inputs, wanted.inputs), Need.APPLY)
-    if facts is not None and facts.digest != wanted.digest:
+    if facts is None:
+        return _judge_workloads(view, image, facts, record.time)
+    if facts.digest != wanted.digest:
         return Verdict(AddOnState.DEGRADED, "the cluster has another version of it, or none", Need.REPAIR)
-    if facts is not None and facts.missing:
-        return Verdict(AddOnState.DEGRADED, f"{_short_list(facts.missing)} was deleted", Need.REPAIR)
-    return _judge_workloads(view, facts, record.time)
+    if facts.missing:
+        return Verdict(AddOnState.DEGRADED, f"{short_list(facts.missing)} was deleted", Need.REPAIR)
+    if facts.could_take_more and entry is not None and entry.take_over is TakeOver.ALL:
+        return Verdict(AddOnState.PENDING, "it is to take shared definitions and namespaces over", Need.APPLY)
+    return _judge_workloads(view, image, facts, record.time)
 
 
 def _judge_removal(view: ClusterView, image: ImageInfo) -> Verdict:
@@ -101,19 +111,22 @@ def _judge_removal(view: ClusterView, image: ImageInfo) -> Verdict:
     return Verdict(AddOnState.REMOVED, "its entry can be deleted")
 
 
-def _judge_workloads(view: ClusterView, facts: AddOnFacts | None, applied_at: float) -> Verdict:
-    """Return the verdict on an add-on that needs no step, from the readiness of its workloads."""
+def _judge_workloads(view: ClusterView, image: ImageInfo, facts: AddOnFacts | None, applied_at: float) -> Verdict:
+    """Return the verdict on an add-on that needs no step, from the readiness of its workloads and custom resources."""
     if not view.cluster.reachable:
         return Verdict(AddOnState.DEGRADED, "no API server answers")
     if facts is None:
         return Verdict(AddOnState.STARTING, "it has not been observed yet")
-    if not facts.unready:
-        text = f"{facts.workloads} of {facts.workloads} workloads are ready" if facts.workloads else ""
-        return Verdict(AddOnState.READY, text)
-    was_just_applied = abs(view.now - applied_at) < START_TIME
-    if was_just_applied and not facts.failing:
-        return Verdict(AddOnState.STARTING, facts.unready[0])
-    return Verdict(AddOnState.DEGRADED, facts.unready[0])
+    age = abs(view.now - applied_at)
+    if facts.unready:
+        state = AddOnState.STARTING if age < START_TIME and not facts.failing else AddOnState.DEGRADED
+        others = f" (and {len(facts.unready) - 1} more)" if len(facts.unready) > 1 else ""
+        return Verdict(state, facts.unready[0] + others)
+    may_report = not add_on_name(image.ref)  # the custom resources of the built-in add-ons are only settings
+    if facts.silent and may_report and age < REPORT_TIME:
+        return Verdict(AddOnState.STARTING, f"{facts.silent[0]} has no status yet")
+    text = f"{facts.workloads} of {facts.workloads} workloads are ready" if facts.workloads else ""
+    return Verdict(AddOnState.READY, "; ".join(filter(None, (text, facts.remark))))
 
 
 def _describe_change(old: Mapping[str, str], new: Mapping[str, str]) -> str:
@@ -124,15 +137,7 @@ def _describe_change(old: Mapping[str, str], new: Mapping[str, str]) -> str:
     if VERSION in changed:
         reasons.append("the spec has another image")
     if values and old:
-        reasons.append(f"changed values: {_short_list(values)}")
+        reasons.append(f"changed values: {short_list(values)}")
     if not reasons:
         return "its files are made from other settings"
     return "; ".join(reasons)
-
-
-def _short_list(names: tuple[str, ...]) -> str:
-    """Return the first few names, and the number of the others."""
-    text = ", ".join(names[:_MAX_LISTED])
-    if len(names) > _MAX_LISTED:
-        return f"{text} and {len(names) - _MAX_LISTED} more"
-    return text

@@ -16,7 +16,7 @@ from sealcluster.core.state import STARTED
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.add_ons import judge_add_on
+from sealcluster.rules.add_ons.state import judge_add_on
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER
@@ -70,7 +70,7 @@ def wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
 
 def _wait_for_joins(view: ClusterView, image: ImageInfo, leader: HostView) -> Wait | None:
     """Return the wait for hosts that are joining. What the pod network needs goes ahead as soon as Services work."""
-    is_for_network = _needed_for_network(view, image)
+    is_for_network = needed_for_network(view, image)
     if is_for_network and _services_work(view, leader):
         return None
     awaited = _awaited_hosts(view, _joining_hosts(view))
@@ -84,7 +84,7 @@ def wait_for_earlier_add_on(view: ClusterView, image: ImageInfo) -> Wait | None:
 
     Built-in add-ons need no other, and nothing starts without the pod network.
     """
-    if add_on_name(image.ref) or _needed_for_network(view, image):
+    if add_on_name(image.ref) or needed_for_network(view, image):
         return None
     for other in images_before(image, view.applications):
         if is_add_on(view.spec, other) and judge_add_on(view, other).state is AddOnState.STARTING:
@@ -97,10 +97,16 @@ def images_before(image: ImageInfo, images: Iterable[ImageInfo]) -> Iterable[Ima
     return takewhile(lambda other: other.name != image.name, images)
 
 
-def _needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
+def needed_for_network(view: ClusterView, image: ImageInfo) -> bool:
     """Return True for the pod network, and for the images before it in the list, such as Helm."""
     this_and_later = view.any_images[view.any_images.index(image) :]
     return any(view.is_pod_network(other) for other in this_and_later)
+
+
+def lacks_pod_network(view: ClusterView) -> bool:
+    """Return True if the spec has a pod network that is not applied yet."""
+    records = (view.state.guests.get(image.name) for image in view.applications if view.is_pod_network(image))
+    return any(record is None or record.rc != 0 for record in records)
 
 
 def _services_work(view: ClusterView, leader: HostView) -> bool:

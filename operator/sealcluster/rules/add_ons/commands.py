@@ -9,7 +9,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.view import ClusterView
 from sealcluster.render.variables import expand
-from sealcluster.rules.application_configs import NO_CONFIGS, configs_digest
+from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest
 from sealcluster.rules.environment import entry_env, host_env
 
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sealcluster.api import ClusterImage
+from sealcluster.api import ClusterImage, SealClusterSpec
 from sealcluster.api.built_in import ADD_ONS, add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import KUSTOMIZATION, NAMESPACE, Chart, charts_in
@@ -17,6 +18,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import File
+from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.readers import yaml_reader
 from sealcluster.render.cache import SizedCache
@@ -104,6 +106,15 @@ def effective_values(view: ObservedCluster, entry: ClusterImage, image: ImageInf
     return dict(merged(defaults, given))
 
 
+def chart_values(add_on: AddOn, chart: Chart) -> dict[str, Any]:
+    """Return the values that Helm gets for this chart, besides the chart's defaults."""
+    texts = {**add_on.image.small_files, **{file.path: file.content.decode(errors="replace") for file in add_on.files}}
+    values: dict[str, Any] = {}
+    for path in chart.values:
+        values = merged(values, _read_values(texts.get(path, ""), f"{path} of image {add_on.name}"))
+    return values
+
+
 def _read_values(text: str, origin: str) -> dict[str, Any]:
     """Parse a YAML map of values. The cache holds it as JSON, so each caller gets a copy of its own."""
     as_json = _parsed.get(digest(text), lambda: _values_as_json(text, origin), len)
@@ -134,7 +145,32 @@ def _values_as_json(text: str, origin: str) -> str:
 def _cluster_data(view: ClusterView) -> dict[str, object]:
     """Return what templates see as `.Cluster`."""
     names = {add_on_name(entry.ref) for entry in view.spec.images if not entry.is_removed}
+    # Deleting an entry removes nothing. A plan runs before the record has accepted its spec.
+    records = with_abandoned_add_ons(view.state, view.spec).guests
+    names |= {add_on_name(record.abandoned) for name, record in records.items() if view.spec.image(name) is None}
     return {"hasLoadBalancers": "metallb" in names}
+
+
+def with_abandoned_add_ons(state: StateRecord, spec: SealClusterSpec) -> StateRecord:
+    """Return the state record with a mark on each add-on that stays in the cluster although `spec` deletes its entry.
+
+    This must be called before the record accepts the spec. The mark ends when another entry is for the same built-in add-on.
+    """
+    former = {entry["name"]: entry["ref"] for entry in state.accepted.get("images", ())}
+    built_in = {add_on_name(entry.ref) for entry in spec.images} - {""}
+    for name, record in state.guests.items():
+        if not record.inputs or spec.image(name) is not None:
+            continue
+        ref = former.get(name, record.abandoned)
+        mark = "" if add_on_name(ref) in built_in else ref
+        if mark != record.abandoned:
+            state = state.with_guest(name, replace(record, abandoned=mark))
+    return state
+
+
+def json_for_helm(values: Mapping[str, Any]) -> str:
+    """Return JSON that is also YAML, which has neither surrogate pairs nor unescaped control characters."""
+    return re.sub("[\x7f-\uffff]", lambda found: f"\\u{ord(found[0]):04x}", json.dumps(values, ensure_ascii=False))
 
 
 def _charts_with_values(
@@ -151,10 +187,10 @@ def _charts_with_values(
     charts = []
     files = []
     for chart in found:
-        chart_values = values
+        own_values = values
         if len(found) > 1:
-            chart_values = values.get(chart.release) or {}
-        file = File(f"charts/{chart.release}.spec-values.json", json.dumps(chart_values).encode())
+            own_values = values.get(chart.release) or {}
+        file = File(f"charts/{chart.release}.spec-values.json", json_for_helm(own_values).encode())
         files.append(file)
         charts.append(replace(chart, values=(*chart.values, file.path)))
     if is_chart(entry.ref):

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import json
-import re
 from dataclasses import replace
 
 from sealcluster.api import ClusterImage
 from sealcluster.core.builtin import ChartScan
 from sealcluster.core.image_records import chart_scan
 from sealcluster.core.observed_cluster import ObservedCluster
-from sealcluster.rules.add_on_inputs import given_values
+from sealcluster.rules.add_ons.inputs import given_values, json_for_helm
 
 
 def scan_with_values(view: ObservedCluster, entry: ClusterImage, kubernetes: str) -> ChartScan:
@@ -18,9 +16,7 @@ def scan_with_values(view: ObservedCluster, entry: ClusterImage, kubernetes: str
     scan = replace(chart_scan(entry), kubernetes=kubernetes)
     if missing_values(view, entry):
         return replace(scan, lacks_values=True)
-    # Helm reads JSON as YAML, which refuses an emoji that is escaped, and some control characters that are not.
-    text = json.dumps(given_values(view, entry), ensure_ascii=False)
-    return replace(scan, values=re.sub(r"[\x7f-\uffff]", lambda found: f"\\u{ord(found[0]):04x}", text))
+    return replace(scan, values=json_for_helm(given_values(view, entry)))
 
 
 def missing_values(view: ObservedCluster, entry: ClusterImage) -> list[tuple[str, str, str]]:

@@ -19,7 +19,7 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.render.gotemplate.semver import satisfies
 from sealcluster.render.gotemplate.values import ValueProblem
-from sealcluster.rules.add_on_inputs import effective_values, given_values, wanted_add_on
+from sealcluster.rules.add_ons.inputs import effective_values, given_values, wanted_add_on
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 
 

@@ -1,0 +1,12 @@
+# Unpacks the tar archives on its input into a temporary directory, prints `rendered`, and runs the file `.command` there.
+# The directory is in memory, because values may be secret. Nothing stays on the host.
+# Uses: base owner proxy
+# Inputs: R cluster
+check_owner
+work=$(mktemp -d "$R/run/sealcluster-render.XXXXXX") || exit 73
+trap 'rm -rf "$work"' EXIT
+mkdir "$work/image" && cd "$work/image" || exit 73
+tar -x -i -o -m -f - || exit 73
+bypass_proxy "$R"
+printf 'rendered\n'
+HOME=$work KUBECONFIG=$R/etc/kubernetes/admin.conf timeout 280 bash .command </dev/null

@@ -1,0 +1,190 @@
+"""Find out what an add-on wants and what the cluster has, and compute its change. Nothing is written, so `plan` does it too."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.add_ons import Chart, Inventory, inventories_in, inventory_id, is_manifest
+from sealcluster.core.errors import JobFailed, SealError, TerminalError
+from sealcluster.core.helm import Release, ReleaseId, Rendering
+from sealcluster.core.objects import Object, ObjectId
+from sealcluster.core.ports import Workload
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Executor
+from sealcluster.render.helm import failure_in, read_rendering, read_revision, split_definitions
+from sealcluster.render.manifests import defined_apis, objects_in
+from sealcluster.render.part_files import chart_definitions, may_hold_definitions
+from sealcluster.rules.add_ons.change import Change, compute_change, needs_dependents
+from sealcluster.rules.add_ons.consent import describe, is_default_class, refusals
+from sealcluster.rules.add_ons.inputs import AddOn, chart_values, wanted_add_on
+from sealcluster.rules.add_ons.survey import Survey
+
+_PARALLEL = 8
+_LARGEST_PART = 64 << 20
+"""Bytes of a part that Helm or Kustomize may refer to. A larger one holds programs."""
+
+
+@dataclass
+class Surveyor:
+    """Reads what the change of the add-on `name` depends on."""
+
+    executor: Executor
+    view: ClusterView
+    name: str
+    host: str
+    """The host that runs Helm and Kustomize. It is empty if neither is needed."""
+
+    async def change(self) -> tuple[Change, list[TerminalError]]:
+        """Return the change that the spec asks for, and the reasons why it must not begin."""
+        api = self.executor.workload
+        entry = self.view.spec.image(self.name)
+        assert entry is not None
+        inventories = inventories_in(await api.list_objects("v1", "ConfigMap", inventory_id(self.name).namespace))
+        releases = await read_releases(api, inventories.get(self.name, Inventory()).releases)
+        survey = Survey(self.name, inventories, releases)
+        if not entry.is_removed:
+            survey = await self._with_wanted(survey, wanted_add_on(self.view, self.name))
+        change = await self.change_after(survey)
+        classes: list[Object] = []
+        if any(map(is_default_class, survey.wanted.values())):
+            classes = await api.list_objects("storage.k8s.io/v1", "StorageClass")
+        return change, refusals(self.view, change, classes)
+
+    async def preview(self) -> tuple[list[str], list[SealError]]:
+        """Return the lines that describe the change, and the errors that an attempt would meet before its first write."""
+        try:
+            change, errors = await self.change()
+        except SealError as error:
+            return ["what it takes over and deletes is not known yet"], [error]
+        return list(describe(self.view, change)), list(errors)
+
+    async def change_after(self, survey: Survey) -> Change:
+        """Read the objects that the survey is about, and return the change that they need now."""
+        api = self.executor.workload
+        entry = self.view.spec.image(self.name)
+        assert entry is not None
+        survey = replace(survey, existing=await read_objects(api, survey.concerned))
+        if needs_dependents(entry, survey):
+            survey = replace(survey, dependents=await api.dependents())
+        return compute_change(self.view.spec, entry, survey)
+
+    async def _with_wanted(self, survey: Survey, add_on: AddOn) -> Survey:
+        """Return the survey with the add-on's manifests and rendered charts."""
+        manifests = await asyncio.to_thread(objects_in, await self._manifest_texts(add_on))
+        unread = {chart.id for chart in add_on.charts} - survey.releases.keys()
+        releases = {**survey.releases, **await read_releases(self.executor.workload, unread)}
+        coming_apis = defined_apis(manifests)
+        charts: dict[ReleaseId, Rendering] = {}
+        for chart in add_on.charts:
+            rendering = await self._render_chart(add_on, chart, releases[chart.id], coming_apis)
+            coming_apis |= defined_apis([*rendering.definitions, *rendering.objects.values()])
+            charts[chart.id] = rendering
+        foreign = (chart for chart in add_on.charts if releases[chart.id].exists and releases[chart.id].deployed_for != self.name)
+        values = {chart.id: chart_values(add_on, chart) for chart in foreign}
+        return replace(survey, releases=releases, manifests={ObjectId.of(each): each for each in manifests}, charts=charts, values=values)
+
+    async def _manifest_texts(self, add_on: AddOn) -> dict[str, str]:
+        """Return the add-on's manifests, by path."""
+        if add_on.kustomized:
+            return {"what Kustomize has made": await self._render(add_on, ["kubectl", "kustomize", "manifests"])}
+        part = _part(add_on, "manifests")
+        files = await self.executor.read_part(part, is_manifest) if part else {}
+        files |= {file.path: file.content for file in add_on.files}
+        return {path: data.decode(errors="replace") for path, data in files.items() if is_manifest(path) and not path.endswith(".tmpl")}
+
+    async def _render_chart(self, add_on: AddOn, chart: Chart, release: Release, coming_apis: frozenset[str]) -> Rendering:
+        """Render a chart as Helm will, once its own definitions and the `coming_apis` exist."""
+        part = _part(add_on, "charts")
+        files = await self.executor.read_part(part, may_hold_definitions) if part else {}
+        files |= {file.path: file.content for file in add_on.files}
+        texts = await asyncio.to_thread(chart_definitions, [chart], files)
+        bundled = await asyncio.to_thread(_objects_by_file, texts)
+        served = await self.executor.workload.api_versions()
+
+        def new_apis(paths: Iterable[str]) -> frozenset[str]:
+            return (coming_apis | defined_apis(each for path in paths for each in bundled[path])) - served
+
+        async def render(new: frozenset[str]) -> tuple[list[str], str]:
+            return split_definitions(await self._template(add_on, chart, release, served, new), texts)
+
+        # Only Helm knows which subcharts are enabled. We assume that all are, and if the chart refuses that, that none is.
+        assumed = new_apis(texts)
+        try:
+            enabled, rest = await render(assumed)
+        except JobFailed:
+            assumed = new_apis(path for path in texts if path.startswith(f"{chart.path}/crds/"))
+            if assumed == new_apis(texts):
+                raise
+            enabled, rest = await render(assumed)
+        if new_apis(enabled) != assumed:
+            enabled, rest = await render(new_apis(enabled))
+        return await asyncio.to_thread(read_rendering, rest, chart.namespace, [each for path in enabled for each in bundled[path]])
+
+    async def _template(self, add_on: AddOn, chart: Chart, release: Release, served: frozenset[str], new: frozenset[str]) -> str:
+        """Return the output of `helm template` for a cluster that serves these APIs, and will serve the `new` ones."""
+        command = ["helm", "template", *chart.arguments, "--include-crds", "--skip-tests"]
+        told = ["--kube-version", self.view.version_of(self.view.hosts[self.host])]
+        told += [f"--api-versions={name}" for name in sorted(served | new)]
+        # With --validate, Helm asks the cluster itself, but stops at a kind that is still to come, and in an installation
+        # at the first object of somebody else.
+        options = ["--validate", "--disable-openapi-validation"] if release.is_installed and not new else told
+        if release.is_installed:
+            options = [*options, "--is-upgrade"]
+        try:
+            return await self._render(add_on, [*command, *options, "--dry-run=server"])
+        except JobFailed as error:
+            is_before_3_13 = 'for "--dry-run" flag' in error.output
+            looks_up_new_api = any(f"unable to get apiresource from unstructured: {name}," in error.output for name in new)
+            if not is_before_3_13 and not looks_up_new_api:
+                raise
+        # This run looks nothing up. It is that of an installation, because many charts refuse an upgrade without `lookup`.
+        return await self._render(add_on, [*command, *told])
+
+    async def _render(self, add_on: AddOn, command: list[str]) -> str:
+        """Run a command that only reads in a temporary copy of the add-on, and return its output."""
+        parts = [part.digest for part in add_on.image.parts if part.size <= _LARGEST_PART]
+        result = await self.executor.render(self.host, parts, add_on.files, shlex.join(command))
+        if result.rc == 0:
+            return result.output
+        cause = failure_in(result.log) or f"exit code {result.rc}"
+        raise JobFailed(
+            f"rendering the add-on {self.name} on {self.host}: {cause}",
+            reason=Reason.ADD_ON_FAILED,
+            host=self.host,
+            exit_code=result.rc,
+            output=result.log,
+        )
+
+
+async def read_objects(api: Workload, objects: Collection[ObjectId]) -> dict[ObjectId, Object]:
+    """Read these objects from the cluster, a few at a time, and return those that exist, in sorted order."""
+    ordered = sorted(objects)
+    found: dict[ObjectId, Object | None] = {}
+    for start in range(0, len(ordered), _PARALLEL):
+        batch = ordered[start : start + _PARALLEL]
+        answers = await asyncio.gather(*map(api.find_object, batch))
+        found.update(zip(batch, answers, strict=True))
+    return {key: each for key, each in found.items() if each is not None}
+
+
+async def read_releases(api: Workload, releases: Iterable[ReleaseId]) -> dict[ReleaseId, Release]:
+    """Read Helm's records of these releases."""
+    found = {}
+    for namespace, name in sorted(releases):
+        records = await api.list_objects("v1", "Secret", namespace, f"owner=helm,name={name}")
+        revisions = [await asyncio.to_thread(read_revision, record) for record in records]
+        found[namespace, name] = Release(tuple(sorted(revisions, key=lambda revision: revision.number)))
+    return found
+
+
+def _part(add_on: AddOn, name: str) -> str:
+    """Return the digest of the image's part with this name; empty if it has none."""
+    return next((part.digest for part in add_on.image.parts if part.name == name), "")
+
+
+def _objects_by_file(texts: Mapping[str, str]) -> dict[str, list[Object]]:
+    return {path: objects_in({path: text}) for path, text in texts.items()}

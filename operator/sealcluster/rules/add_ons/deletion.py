@@ -1,0 +1,124 @@
+"""What Kubernetes deletes together with some objects, and how to delete them so that data stay. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+
+from sealcluster.core.add_ons import holds_data
+from sealcluster.core.objects import CLAIM, Object, ObjectId, field_at, owner_references, uid_of
+from sealcluster.rules.add_ons.survey import OUR_MANAGERS
+
+
+@dataclass(frozen=True)
+class Deletion:
+    """The deletion of some objects with their dependents."""
+
+    roots: tuple[Object, ...] = field(default=(), repr=False)
+    collected: tuple[Object, ...] = field(default=(), repr=False)
+    """The dependents that go with them, each after its owners."""
+    spared: tuple[Object, ...] = field(default=(), repr=False)
+    """The dependents that stay."""
+    orphaning: frozenset[str] = frozenset()
+    """UIDs of the objects that own a spared one, directly or not. They are deleted without their dependents.
+
+    Taking the reference off a claim would not do: its controller puts it back as long as the owner exists.
+    """
+
+    @property
+    def orphaned(self) -> list[Object]:
+        """The dependents that the garbage collector will leave behind, and that have to be deleted one by one."""
+        return [each for each in self.collected if not self.orphaning.isdisjoint(_owner_uids(each))]
+
+
+def plan_deletion(roots: Iterable[Object], dependents: Iterable[Object], must_stay: Callable[[Object], bool]) -> Deletion:
+    """Follow the owner references from `roots`, up to the objects that hold data or that `must_stay`."""
+    owned: dict[str, list[Object]] = defaultdict(list)
+    for each in dependents:
+        for uid in _owner_uids(each):
+            owned[uid].append(each)
+
+    going = {uid_of(each): each for each in roots}
+    number_of_roots = len(going)
+    spared: dict[str, Object] = {}
+    queue = list(going)
+    for uid in queue:
+        for each in owned[uid]:
+            if uid_of(each) in going:
+                continue
+            if has_lasting_data(each) or must_stay(each):
+                spared[uid_of(each)] = each
+            elif _owner_uids(each) <= going.keys():
+                going[uid_of(each)] = each
+                queue.append(uid_of(each))
+
+    orphaning: set[str] = set()
+    below = list(spared.values())
+    for each in below:
+        owners = (_owner_uids(each) & going.keys()) - orphaning
+        orphaning |= owners
+        below += [going[uid] for uid in owners]
+    ordered = tuple(going.values())
+    return Deletion(ordered[:number_of_roots], ordered[number_of_roots:], tuple(spared.values()), frozenset(orphaning))
+
+
+def has_lasting_data(found: Object) -> bool:
+    """Return True for the kinds that hold data. The claim of an ephemeral volume goes with every pod, and does not count."""
+    owners = owner_references(found)
+    is_ephemeral = found["kind"] == CLAIM and bool(owners) and all(owner.get("kind") == "Pod" for owner in owners)
+    return holds_data(ObjectId.of(found)) and not is_ephemeral
+
+
+def deletes_claims_when_scaled(manifest: Object) -> bool:
+    """Return True for a StatefulSet whose controller deletes the claims of the pods that it no longer has."""
+    policy = field_at(manifest, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
+    return bool(manifest["kind"] == "StatefulSet" and policy == "Delete")
+
+
+def claims_lost_by_scaling(manifest: Object, found: Object, dependents: Sequence[Object]) -> list[Object]:
+    """Return the claims of the pods that the StatefulSet `found` has, and will not have with this manifest."""
+    present = _ordinals(found, found["spec"].get("replicas", 1))
+    replicas = field_at(manifest, "spec", "replicas")
+    if not isinstance(replicas, int):
+        replicas = 1 if _we_set_replicas(found) else len(present)
+    staying = _ordinals(manifest, replicas)
+    templates = "|".join(re.escape(each["metadata"]["name"]) for each in found["spec"].get("volumeClaimTemplates") or ())
+    pattern = re.compile(rf"(?:{templates})-{re.escape(found['metadata']['name'])}-([0-9]+)")
+    lost = []
+    for claim in claims_beside(found, dependents):
+        named = pattern.fullmatch(claim["metadata"]["name"])
+        if named and int(named[1]) in present and int(named[1]) not in staying:
+            lost.append(claim)
+    return lost
+
+
+def claims_beside(found: Object, dependents: Sequence[Object]) -> list[Object]:
+    """Return the claims in the object's namespace, or all claims if it has none."""
+    namespace = ObjectId.of(found).namespace
+    claims = (each for each in dependents if each["kind"] == CLAIM and has_lasting_data(each))
+    return [each for each in claims if namespace in ("", each["metadata"]["namespace"])]
+
+
+def controller_finalizers(found: Object) -> list[str]:
+    """Return the finalizers of a custom resource by which its controller cleans up, in ways that nobody can foresee."""
+    if not ObjectId.of(found).is_custom:
+        return []
+    return [name for name in found["metadata"].get("finalizers") or () if name not in ("orphan", "foregroundDeletion")]
+
+
+def _ordinals(stateful_set: Object, replicas: int) -> range:
+    given = field_at(stateful_set, "spec", "ordinals", "start")
+    start = given if isinstance(given, int) else 0
+    return range(start, start + replicas)
+
+
+def _we_set_replicas(found: Object) -> bool:
+    """Return True if the number of replicas is the add-on's, and not an autoscaler's. It then returns to its default."""
+    ours = (each for each in found["metadata"].get("managedFields") or () if each.get("manager") in OUR_MANAGERS)
+    return any(field_at(each, "fieldsV1", "f:spec", "f:replicas") is not None for each in ours)
+
+
+def _owner_uids(found: Object) -> set[str]:
+    return {owner["uid"] for owner in owner_references(found)}

@@ -1,0 +1,154 @@
+"""What an add-on wants, what the cluster has of it, and whose that is. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from sealcluster.core.add_ons import ADD_ON, Inventory
+from sealcluster.core.helm import POST_DELETE, PRE_DELETE, Hook, Release, ReleaseId, Rendering, hooks_at, release_of
+from sealcluster.core.objects import Object, ObjectId, annotation, printable, tracking_tool
+
+OUR_MANAGERS = ("sealcluster", "helm")
+"""The field managers under which an add-on's objects are written."""
+
+
+@dataclass(frozen=True, slots=True)
+class Owner:
+    """Whom an object or a Helm release belongs to. Without any field, somebody has made it by hand."""
+
+    entry: str = ""
+    release: ReleaseId | None = None
+    tool: str = ""
+
+    def __str__(self) -> str:
+        if self.entry:
+            return printable(f"the add-on {self.entry}")
+        if self.release is not None:
+            return release_text(self.release)
+        return self.tool or "somebody else"
+
+
+def release_text(release: ReleaseId) -> str:
+    """Return the name of a Helm release for people."""
+    return printable(f"the Helm release {release[0]}/{release[1]}")
+
+
+@dataclass(frozen=True)
+class Survey:
+    """Everything from which one change of an add-on is computed. An add-on that is to be removed wants nothing."""
+
+    name: str
+    inventories: Mapping[str, Inventory]
+    """Those of all add-ons in the cluster, whether or not the spec still has their entries."""
+    releases: Mapping[ReleaseId, Release]
+    """The Helm releases that it has or wants."""
+    manifests: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
+    charts: Mapping[ReleaseId, Rendering] = field(default_factory=dict)
+    values: Mapping[ReleaseId, Mapping[str, Any]] = field(default_factory=dict, repr=False)
+    """What each chart gets besides its defaults."""
+    existing: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
+    """Those of the objects in `concerned` that exist."""
+    dependents: tuple[Object, ...] = field(default=(), repr=False)
+    """The metadata of all claims, and of all objects that name an owner. It is read only if something may be deleted."""
+
+    @property
+    def inventory(self) -> Inventory:
+        """The add-on's own inventory, or an empty one."""
+        return self.inventories.get(self.name, Inventory())
+
+    @property
+    def itself(self) -> Owner:
+        """The add-on as an owner."""
+        return Owner(entry=self.name)
+
+    @cached_property
+    def templated(self) -> dict[ObjectId, ReleaseId]:
+        """The objects that Helm is to apply, with their releases."""
+        return {key: release for release, chart in self.charts.items() for key in chart.objects}
+
+    @cached_property
+    def bundled(self) -> dict[ObjectId, Object]:
+        """The objects in the charts' folders `crds`. Of several copies the first counts, as with Helm."""
+        found: dict[ObjectId, Object] = {}
+        for chart in self.charts.values():
+            for each in chart.definitions:
+                found.setdefault(ObjectId.of(each), each)
+        return found
+
+    @cached_property
+    def wanted(self) -> dict[ObjectId, Object]:
+        """All objects that the add-on is to have."""
+        templated = {key: self.charts[release].objects[key] for key, release in self.templated.items()}
+        return {**self.bundled, **templated, **self.manifests}
+
+    @cached_property
+    def former(self) -> frozenset[ObjectId]:
+        """All objects that the inventory or one of the releases names."""
+        return self.inventory.objects.union(*(release.objects for release in self.releases.values()))
+
+    @cached_property
+    def ending_releases(self) -> list[ReleaseId]:
+        """The add-on's own releases that it no longer wants."""
+        unwanted = (key for key, release in self.releases.items() if release.revisions and key not in self.charts)
+        return sorted(key for key in unwanted if self.owner_of_release(key) == self.itself)
+
+    @cached_property
+    def helm_hooks(self) -> list[Hook]:
+        """The hooks that Helm will run."""
+        hooks: list[Hook] = []
+        for key, chart in self.charts.items():
+            verb = "upgrade" if self.releases[key].is_installed else "install"
+            hooks += hooks_at(chart.hooks, f"pre-{verb}", f"post-{verb}")
+        return hooks
+
+    @cached_property
+    def delete_hooks(self) -> list[Hook]:
+        """The hooks that `helm uninstall` would run for the releases that end."""
+        releases = (self.releases[key] for key in self.ending_releases)
+        hooks = (hook for release in releases if release.exists for hook in release.revisions[-1].hooks)
+        return hooks_at(hooks, PRE_DELETE, POST_DELETE)
+
+    @property
+    def concerned(self) -> frozenset[ObjectId]:
+        """The objects that the change may touch."""
+        hooks = (hook.id for hook in (*self.helm_hooks, *self.delete_hooks))
+        return self.former.union(self.wanted, hooks, self.inventory.doomed.values())
+
+    def owner_of_release(self, key: ReleaseId) -> Owner:
+        """Return the owner of a Helm release, and of the objects that it has marked."""
+        release = self.releases.get(key, Release())
+        if release.deployed_for:
+            return Owner(entry=release.deployed_for)
+        for name in sorted(self.inventories, key=lambda name: name != self.name):
+            inventory = self.inventories[name]
+            was_replaced_by_hand = release.is_installed and inventory.describes_releases
+            if key in inventory.releases and not was_replaced_by_hand:
+                return Owner(entry=name)
+        if key in self.charts and not release.exists:
+            return self.itself  # Helm adopts what an earlier release of this name has left, such as its claims
+        return Owner(release=key)
+
+    def owner(self, found: Object, key: ObjectId | None = None) -> Owner:
+        """Return the owner of an object of the cluster. `key` is the identity under which it was asked for."""
+        if tool := tracking_tool(found):
+            return Owner(tool=tool)
+        marks = self.marked_owners(found)
+        if marks:
+            return self.itself if self.itself in marks else marks[0]
+        # Some controllers replace all annotations of an object that they fill.
+        managers = {each.get("manager") for each in found["metadata"].get("managedFields") or ()}
+        if key in self.inventory.objects and not managers.isdisjoint(OUR_MANAGERS):
+            return self.itself
+        return Owner()
+
+    def marked_owners(self, found: Object) -> list[Owner]:
+        """Return the owners that the annotations of Helm and of SealCluster name."""
+        marks = []
+        if release := release_of(found):
+            marks.append(self.owner_of_release(release))
+        if entry := annotation(found, ADD_ON):
+            marks.append(Owner(entry=entry))
+        return marks
