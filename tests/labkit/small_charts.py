@@ -7,6 +7,7 @@ from pathlib import Path
 import yaml
 
 from labkit.chart import helm
+from sealcluster.core.objects import ObjectId, uid_of
 
 GROUP = "shop.example"
 POD = {"containers": [{"name": "main", "image": "registry.example/main:1"}]}
@@ -37,6 +38,13 @@ def config_map(name, metadata=None, **data):
     return manifest("v1", "ConfigMap", name, metadata, data=data)
 
 
+def owned_by(owner):
+    """Return the metadata of a dependent of this object."""
+    key = ObjectId.of(owner)
+    reference = {"apiVersion": key.api_version, "kind": key.kind, "name": key.name, "uid": uid_of(owner), "controller": True}
+    return {"namespace": key.namespace, "ownerReferences": [reference]}
+
+
 def claim(name, metadata=None):
     return manifest("v1", "PersistentVolumeClaim", name, metadata, spec=STORAGE)
 
@@ -59,12 +67,12 @@ def _owner_of_claims(name):
     return workload("StatefulSet", name, volumeClaimTemplates=templates, persistentVolumeClaimRetentionPolicy={"whenDeleted": "Delete"})
 
 
-def _hook(name, event, weight=0, policy="before-hook-creation"):
+def hook(name, event, weight=0, policy="before-hook-creation"):
     annotations = {"helm.sh/hook": event, "helm.sh/hook-weight": str(weight), "helm.sh/hook-delete-policy": policy}
     return manifest("batch/v1", "Job", name, {"annotations": annotations}, spec={"template": {"spec": {**POD, "restartPolicy": "Never"}}})
 
 
-def _chart_file(name, version="1.0.0", **more):
+def chart_file(name, version="1.0.0", **more):
     return [{"apiVersion": "v2", "name": name, "version": version, **more}]
 
 
@@ -73,14 +81,14 @@ def _shop(version):
     subcharts = [{"name": name, "version": "1.0.0", "condition": f"{name}.enabled"} for name in ("cache", "queue")]
     events = ("pre-install", "post-install", "pre-upgrade", "post-upgrade", "pre-delete", "post-delete", "test")
     return {
-        "Chart.yaml": _chart_file("shop", version, dependencies=subcharts),
+        "Chart.yaml": chart_file("shop", version, dependencies=subcharts),
         "values.yaml": "{cache: {enabled: true}, queue: {enabled: false}}",
         "crds/main.yaml": [definition("Database", version)],
-        "charts/cache/Chart.yaml": _chart_file("cache"),
+        "charts/cache/Chart.yaml": chart_file("cache"),
         "charts/cache/crds/main.yaml": [definition("Cache", version)],
-        "charts/queue/Chart.yaml": _chart_file("queue"),
+        "charts/queue/Chart.yaml": chart_file("queue"),
         "charts/queue/crds/main.yaml": [definition("Queue", version)],
-        "templates/hooks.yaml": [*(_hook(event, event) for event in events), _hook("save", "pre-delete", -1, "hook-succeeded")],
+        "templates/hooks.yaml": [*(hook(event, event) for event in events), hook("save", "pre-delete", -1, "hook-succeeded")],
         "templates/seen.yaml": SEEN,
         "templates/lasting.yaml": [
             manifest(f"{GROUP}/v1", "Database", "db"),
@@ -98,17 +106,22 @@ def _charts():
     yield _shop("2.0.0") | {"templates/added.yaml": [config_map("added")], "crds/moving.yaml": [definition("Coupon")]}
 
     settings = config_map("settings", colour="{{ .Values.colour }}", size="{{ .Values.size }}")
-    yield {"Chart.yaml": _chart_file("plain"), "values.yaml": "{colour: grey, size: small}", "templates/settings.yaml": [settings]}
+    yield {"Chart.yaml": chart_file("plain"), "values.yaml": "{colour: grey, size: small}", "templates/settings.yaml": [settings]}
 
     notes = [definition("Note", group="notes.example")]
     lookup = {"templates/found.yaml": [config_map("found", note='{{ len (lookup "notes.example/v1" "Note" "notes" "first") }}')]}
-    yield {"Chart.yaml": _chart_file("notes"), "crds/notes.yaml": notes, **lookup}
-    yield {"Chart.yaml": _chart_file("notes", "2.0.0"), "templates/notes.yaml": notes, **lookup}
+    yield {"Chart.yaml": chart_file("notes"), "crds/notes.yaml": notes, **lookup}
+    yield {"Chart.yaml": chart_file("notes", "2.0.0"), "templates/notes.yaml": notes, **lookup}
+
+    for number in (1, 2):
+        kinds = {"crds/maps.yaml": [definition("Map", group="maps.example", served=[f"v{number}"])]}
+        own = {"templates/map.yaml": [manifest(f"maps.example/v{number}", "Map", "world")]}
+        yield {"Chart.yaml": chart_file("maps", f"{number}.0.0"), **kinds, **own}
 
 
-def write_repository(folder: Path) -> None:
-    """Pack all charts into this folder, and write their index."""
-    for files in _charts():
+def write_repository(folder: Path, charts=None) -> None:
+    """Pack these charts, by default those above, into this folder, and write their index."""
+    for files in charts or _charts():
         (chart,) = files["Chart.yaml"]
         with tarfile.open(folder / f"{chart['name']}-{chart['version']}.tgz", "w:gz") as archive:
             for path, content in files.items():

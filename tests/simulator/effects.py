@@ -347,8 +347,8 @@ class _CountedWorkload:
     async def apply_object(self, manifest: Object) -> Object:
         return await self._effects.change(f"workload: apply {ObjectId.of(manifest)}", lambda: self._inner.apply_object(manifest))
 
-    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
-        await self._effects.change(f"workload: mark {object_id}", lambda: self._inner.mark_object(object_id, uid, annotations, labels))
+    async def patch_object(self, object_id: ObjectId, uid: str, patch: Object) -> None:
+        await self._effects.change(f"workload: patch {object_id}", lambda: self._inner.patch_object(object_id, uid, patch))
 
     async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
         await self._effects.change(f"workload: delete {object_id}", lambda: self._inner.delete_object(object_id, uid, orphan=orphan))

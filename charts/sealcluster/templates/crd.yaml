@@ -70,7 +70,7 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - rule: self.matches("^((oci|docker)-archive:[^\\s:,]+(:[^\\s,]+)?|chart:(https?|oci)://[-a-zA-Z0-9._:/~]+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$")
+                      - rule: self.matches("^((oci|docker)-archive:[^\\s:,]+(:[^\\s,]+)?|chart:(https?|oci)://([-a-zA-Z0-9._:/~]|%[0-9a-fA-F]{2})+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$")
                         message: must be an image such as registry.example/kubernetes:v1.34.4 (without https://), oci-archive:FILE
                           or chart:URL/NAME:VERSION
                     recipe:
@@ -108,7 +108,7 @@ spec:
                       items:
                         maxLength: 1024
                         minLength: 1
-                        pattern: ^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?|chart:(https?|oci)://[-a-zA-Z0-9._:/~]+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$
+                        pattern: ^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?|chart:(https?|oci)://([-a-zA-Z0-9._:/~]|%[0-9a-fA-F]{2})+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$
                         type: string
                       maxItems: 16
                       type: array

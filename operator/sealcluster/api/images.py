@@ -19,7 +19,7 @@ _BUILT_IN = tuple(f"{name}:v" for name in NAMES)
 
 IMAGE_REF_PATTERN = (
     r"^((oci|docker)-archive:[^\s:,]+(:[^\s,]+)?"
-    r"|chart:(https?|oci)://[-a-zA-Z0-9._:/~]+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+"
+    r"|chart:(https?|oci)://([-a-zA-Z0-9._:/~]|%[0-9a-fA-F]{2})+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+"
     r"|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*"
     r"(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$"
 )

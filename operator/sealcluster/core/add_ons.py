@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import astuple, dataclass, field
 
-from sealcluster.core.objects import DEFINITION, Object, ObjectId, field_at, printable
+from sealcluster.core.objects import DEFINITION, Object, ObjectId, field_at
 
 ADD_ON = "sealcluster.io/add-on"
 """Label of such an image, with the value `true`. Also the annotation of the objects that it applies, with the name of its entry."""
@@ -87,6 +87,10 @@ def inventories_in(config_maps: Iterable[Object]) -> dict[str, Inventory]:
     return {name.removeprefix(prefix): Inventory.read(each) for name, each in named if name.startswith(prefix)}
 
 
+def _object_id(stored: Iterable[object]) -> ObjectId:
+    return ObjectId(*map(str, stored))
+
+
 def inventory_id(name: str) -> ObjectId:
     """Return the identity of the ConfigMap with the inventory of an add-on."""
     return ObjectId("v1", "ConfigMap", "kube-system", f"sealcluster-add-on-{name}")
@@ -105,14 +109,18 @@ class Inventory:
     """True if its releases name the entry in their descriptions, so that one that does not is somebody else's."""
     source: str = ""
     """Its reference without the version."""
-    remark: str = ""
-    """What its status says about the last change."""
-    could_take_more: bool = False
-    """True if the last change has left definitions or namespaces to others, and was made without `takeOver: All`."""
+    shared: frozenset[ObjectId] = frozenset()
+    """The definitions and namespaces of others that it uses as they are."""
+    hooks: frozenset[ObjectId] = frozenset()
+    """The objects of its charts' hooks, which Helm does not mark."""
+    beside: tuple[str, ...] = ()
+    """The deleted entries whose installations of the same image the cluster had at its last change."""
+    took_all: bool = False
+    """True if its last change was made with `takeOver: All`."""
     acknowledged: frozenset[str] = frozenset()
     """UIDs of what the change that is under way may lose."""
     doomed: Mapping[str, ObjectId] = field(default_factory=dict)
-    """The dependents that this change still has to delete, by UID."""
+    """The owners that this change deletes without their dependents, and the dependents that follow one by one, by UID."""
     finished_hooks: frozenset[str] = frozenset()
     """The runs of delete hooks that have succeeded in this change."""
 
@@ -124,8 +132,10 @@ class Inventory:
         details = {
             "describesReleases": self.describes_releases,
             "source": self.source,
-            "remark": self.remark,
-            "couldTakeMore": self.could_take_more,
+            "shared": sorted(map(astuple, self.shared)),
+            "hooks": sorted(map(astuple, self.hooks)),
+            "beside": self.beside,
+            "tookAll": self.took_all,
             "acknowledged": sorted(self.acknowledged),
             "doomed": {uid: astuple(key) for uid, key in self.doomed.items()},
             "finishedHooks": sorted(self.finished_hooks),
@@ -138,7 +148,7 @@ class Inventory:
     def read(cls, config_map: Object) -> Inventory:
         """Return the stored inventory. A damaged one counts as empty, so that the add-on is applied again and nothing is deleted."""
         try:
-            objects = [ObjectId(*map(str, json.loads(line))) for line in field_at(config_map, "data", "objects").splitlines()]
+            objects = [_object_id(json.loads(line)) for line in field_at(config_map, "data", "objects").splitlines()]
             releases = [(str(namespace), str(name)) for namespace, name in json.loads(config_map["data"]["releases"])]
             details = json.loads(config_map["data"].get("details", "{}"))
             return cls(
@@ -147,10 +157,12 @@ class Inventory:
                 frozenset(releases),
                 describes_releases=bool(details.get("describesReleases")),
                 source=str(details.get("source", "")),
-                remark=printable(details.get("remark", "")),
-                could_take_more=bool(details.get("couldTakeMore")),
+                shared=frozenset(map(_object_id, details.get("shared", ()))),
+                hooks=frozenset(map(_object_id, details.get("hooks", ()))),
+                beside=tuple(map(str, details.get("beside", ()))),
+                took_all=bool(details.get("tookAll")),
                 acknowledged=frozenset(map(str, details.get("acknowledged", ()))),
-                doomed={uid: ObjectId(*map(str, key)) for uid, key in details.get("doomed", {}).items()},
+                doomed={uid: _object_id(key) for uid, key in details.get("doomed", {}).items()},
                 finished_hooks=frozenset(map(str, details.get("finishedHooks", ()))),
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
@@ -181,4 +193,6 @@ class AddOnFacts:
     remark: str = ""
     """What people should know although it changes no state."""
     could_take_more: bool = False
-    """That of its inventory."""
+    """True if `takeOver: All` may have something to take. The inventories of earlier releases do not tell."""
+    lacks_pods: bool = False
+    """True if one of its workloads is not ready."""

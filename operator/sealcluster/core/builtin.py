@@ -67,7 +67,7 @@ class ChartScan:
     settings: str = ""
     """Digest of what the entry sets, without the content of Secrets; empty if it sets nothing. Bundles name the image with it."""
     provisional: bool = False
-    """True if the recorded image was uncertain. One that was bundled for these very settings then takes its place."""
+    """True if the recorded image may lack what these settings need. One that was bundled for them then takes its place."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +93,8 @@ class Origin:
     docker_hub: bool = False
     """True if the name means an image on Docker Hub, because the cluster used it before there were built-in images."""
     scan: ChartScan | None = None
+    previous: str = ""
+    """For a chart whose settings have changed, the digest of its image so far. It stays unless a bundle has one that fits better."""
 
 
 def built_from(inputs: Iterable[Input]) -> bytes:

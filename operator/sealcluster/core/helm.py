@@ -81,7 +81,8 @@ class Revision:
     number: int
     status: str
     description: str = ""
-    objects: frozenset[ObjectId] = frozenset()
+    manifests: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
+    """Empty for a superseded revision."""
     hooks: tuple[Hook, ...] = ()
     values: Mapping[str, Any] = field(default_factory=dict, repr=False)
 
@@ -105,12 +106,12 @@ class Release:
     @property
     def objects(self) -> frozenset[ObjectId]:
         """The objects of the deployed revision, and those of the unfinished ones."""
-        return frozenset(key for each in self.revisions for key in each.objects)
+        return frozenset(key for each in self.revisions for key in each.manifests)
 
     @property
-    def deployed_objects(self) -> frozenset[ObjectId]:
-        """The objects of the deployed revision."""
-        return frozenset(key for each in self.revisions if each.status == "deployed" for key in each.objects)
+    def deployed(self) -> dict[ObjectId, Object]:
+        """The manifests of the deployed revision."""
+        return {key: found for each in self.revisions if each.status == "deployed" for key, found in each.manifests.items()}
 
     @property
     def deployed_for(self) -> str:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from sealcluster.api.built_in import add_on_name
 from sealcluster.api.images import ChartSettings, ClusterImage
-from sealcluster.core.builtin import UNCERTAIN, ChartScan, Origin, inputs_of, is_built_in, is_chart, recipe_of
+from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, ChartScan, Origin, inputs_of, is_built_in, is_chart, recipe_of
 from sealcluster.core.digest import digest
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.state import ImageRecord, StateRecord
@@ -46,6 +46,11 @@ def scan_digest(image: ClusterImage) -> str:
     """Return the identity of the settings that choose the container images of a chart; empty for other entries."""
     if not is_chart(image.ref):
         return ""
+    return digest(_earlier_scan_digest(image), chart_scan(image).settings)
+
+
+def _earlier_scan_digest(image: ClusterImage) -> str:
+    """Return what earlier releases recorded in place of `scan_digest`. It leaves `valuesFrom` out."""
     return digest(json.dumps([image.values, image.chart.dump() if image.chart is not None else None], sort_keys=True))
 
 
@@ -80,10 +85,15 @@ def _chart_request(records: list[ImageRecord | None], image: ClusterImage, arch:
     known = [record for record in records if record is not None and record.ref == image.ref]
     final = [record for record in known if record.scan == scan_digest(image)]
     uncertain = [record for record in known if provisional and record.scan.startswith(provisional)]
-    record = next(iter(final + uncertain), None)
+    earlier = [record for record in known if record.scan == _earlier_scan_digest(image)]
+    record = next(iter(final + uncertain + earlier), None)
+    scan = chart_scan(image)
     if record is None:
-        return Request(image.name, image.ref, "", Origin(scan=chart_scan(image)))
-    origin = Origin(inputs=record.inputs.get(arch, {}), scan=replace(chart_scan(image), provisional=not final))
+        previous = known[-1].digests.get(arch, "") if known else ""
+        return Request(image.name, image.ref, "", Origin(scan=scan, previous=previous))
+    # Earlier releases bundled charts with their default values, which is right only for an entry that sets nothing.
+    is_settled = record in final or (record in earlier and not scan.settings)
+    origin = Origin(inputs=record.inputs.get(arch, {}), scan=replace(scan, provisional=not is_settled))
     return Request(image.name, image.ref, record.digests.get(arch, ""), origin, record.scan)
 
 
@@ -94,7 +104,9 @@ def scan_to_record(entry: ClusterImage, request: Request, image: ImageInfo, prov
     if request.origin.scan.lacks_values:
         return provisional
     replaces_recorded_image = request.digest not in ("", image.digest)
-    if request.recorded_scan and not replaces_recorded_image:
+    # A further architecture may have only an image for other values, and a final record would hide that.
+    unsettles_record = request.recorded_scan == scan_digest(entry) and image.labels.get(UNCERTAIN) == OTHER_VALUES
+    if request.recorded_scan and not unsettles_record and not replaces_recorded_image:
         return request.recorded_scan
     return provisional if UNCERTAIN in image.labels else scan_digest(entry)
 

@@ -10,6 +10,8 @@ Object = Mapping[str, Any]
 
 DEFINITION = "CustomResourceDefinition"
 CLAIM = "PersistentVolumeClaim"
+UNSEEN = "unseen"
+"""Key of an owner that is known only from its dependents, because its API does not answer."""
 WORKLOADS = frozenset({("apps", "Deployment"), ("apps", "DaemonSet"), ("apps", "StatefulSet"), ("apiregistration.k8s.io", "APIService")})
 """Group and kind of the objects that tell whether an application works."""
 MAX_TEXT = 300
@@ -67,7 +69,10 @@ class ObjectSet:
         self._places = {(key.group_kind, namespace, key.name) for key in keys for namespace in ("", key.namespace or "default")}
 
     def __contains__(self, found: Object) -> bool:
-        key = ObjectId.of(found)
+        return self.names(ObjectId.of(found))
+
+    def names(self, key: ObjectId) -> bool:
+        """Return True if it has the object that has this identity in the cluster."""
         return (key.group_kind, key.namespace, key.name) in self._places
 
 

@@ -10,6 +10,7 @@ from sealcluster.core.add_ons import ADD_ON, AddOnFacts, Inventory, holds_data, 
 from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts
 from sealcluster.core.objects import (
+    DEFINITION,
     WORKLOADS,
     Object,
     ObjectId,
@@ -18,6 +19,7 @@ from sealcluster.core.objects import (
     printable,
     reason_not_ready,
     reported_unreadiness,
+    short_list,
     tracking_tool,
 )
 from sealcluster.core.observed_cluster import is_add_on
@@ -25,6 +27,7 @@ from sealcluster.core.ports import Workload
 from sealcluster.core.state import RestoreRecord
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.rules.add_ons.consent import second_installation
 from sealcluster.rules.add_ons.state import REPORT_TIME
 
 log = logging.getLogger("sealcluster.engine")
@@ -130,15 +133,23 @@ async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFac
         return AddOnFacts(facts.recorded_at, gone=True)
     inventory = Inventory.read(stored)
     workloads = sum(key.group_kind in WORKLOADS for key in inventory.objects)
-    facts = replace(facts, digest=inventory.digest, workloads=workloads, remark=facts.remark or inventory.remark)
-    facts = replace(facts, could_take_more=inventory.could_take_more)
+    facts = replace(facts, digest=inventory.digest, workloads=workloads)
+    may_share = bool(inventory.shared) or not inventory.describes_releases
+    facts = replace(facts, could_take_more=may_share and not inventory.took_all)
+    if everything:
+        facts = await _with_neighbours(api, facts, inventory)
     keys = [key for key in inventory.objects if everything or key.group_kind in WORKLOADS or key.is_custom]
     present = []
     # Workloads come before custom resources and APIServices, whose failures may only follow from theirs.
     for key in sorted(keys, key=lambda key: (key.kind == "APIService", key.is_custom, key)):
         if may_vanish(key):
             continue
-        found = await api.find_object(key)
+        try:
+            found = await api.find_object(key)
+        except SealError as error:  # the inventory was readable, so the cause is its own, such as a conversion webhook
+            facts = replace(facts, unready=(*facts.unready, f"{key} cannot be read: {printable(error.message)}"))
+            present.append(key)
+            continue
         if found is None:
             facts = replace(facts, missing=(*facts.missing, str(key)))
         elif not holds_data(key):
@@ -146,6 +157,15 @@ async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFac
             facts = await _with_object(api, name, facts, found, cluster)
     has_remains = any(key.namespace for key in present)
     return replace(facts, gone=everything and bool(facts.missing) and not has_remains)
+
+
+async def _with_neighbours(api: Workload, facts: AddOnFacts, inventory: Inventory) -> AddOnFacts:
+    """Return `facts` with what the add-on shares with others, and the installations that it runs beside."""
+    remarks = [second_installation(name) for name in inventory.beside if await api.find_object(inventory_id(name))]
+    if definitions := sorted(key.name for key in inventory.shared if key.kind == DEFINITION):
+        remarks.append(f"these definitions are not its own, and are not upgraded: {short_list(definitions)}")
+    missing = [str(key) for key in sorted(inventory.shared) if await api.find_object(key) is None]
+    return replace(facts, missing=tuple(missing), remark="; ".join(map(printable, remarks)))
 
 
 async def _with_object(api: Workload, name: str, facts: AddOnFacts, found: Object, cluster: ClusterFacts) -> AddOnFacts:
@@ -165,6 +185,7 @@ async def _with_object(api: Workload, name: str, facts: AddOnFacts, found: Objec
     reason = reason_not_ready(found, absent_nodes=sum(not node.ready for node in cluster.nodes.values()))
     if not reason:
         return facts
+    facts = replace(facts, lacks_pods=True)
     problem = None if key.kind == "APIService" else await api.pod_problem(found)
     if problem is None:
         return replace(facts, unready=(*facts.unready, f"{key} {reason}"))

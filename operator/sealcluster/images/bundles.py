@@ -4,14 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
-from sealcluster.core.builtin import ChartScan, is_built_in, is_chart
+from sealcluster.core.builtin import ChartScan, Origin, is_built_in, is_chart
 from sealcluster.core.upgrade_path import newest_patches
 from sealcluster.images.errors import ImageNotFound, InvalidReference
 from sealcluster.images.layers.archive import Archive, find_archive
 from sealcluster.images.reference import ArchiveReference, parse_reference
 from sealcluster.images.settings import ImageSettings
+
+
+@dataclass(frozen=True, slots=True)
+class ChartChoice:
+    """An image in a bundle that a chart's entry may take."""
+
+    image: ArchiveReference
+    digest: str
+    """The digest that it must have; empty if any will do."""
+    fits: bool
+    """False if it was bundled for other settings."""
 
 
 def images_in(archive: ArchiveReference, settings: ImageSettings) -> list[ArchiveReference]:
@@ -37,13 +48,21 @@ def chart_name(ref: str, scan: ChartScan) -> str:
     return f"{ref}#{scan.release}.{scan.settings[:12]}" if scan.settings else ref
 
 
-def charts(images: Iterable[ArchiveReference], ref: str, scan: ChartScan) -> list[ArchiveReference]:
-    """Return the images of a chart: first those for these settings, then those for an entry of the same name, then the others."""
+def chart_choices(images: Iterable[ArchiveReference], ref: str, recorded: str, origin: Origin) -> list[ChartChoice]:
+    """Return the choices for a chart's entry, the best first. `recorded` is the digest that the cluster has for its present settings.
 
-    def distance(image: ArchiveReference) -> tuple[bool, bool]:
-        return image.image != chart_name(ref, scan), not image.image.startswith(f"{ref}#{scan.release}.")
-
-    return sorted((image for image in images if image.image.partition("#")[0] == ref), key=distance)
+    An image for these settings comes before the others. Among equals, the cluster keeps the image that it has.
+    """
+    scan = origin.scan or ChartScan()
+    of_chart = [image for image in images if image.image.partition("#")[0] == ref]
+    if recorded and not scan.provisional:
+        return [ChartChoice(image, recorded, fits=True) for image in of_chart]
+    fitting = [image for image in of_chart if image.image == chart_name(ref, scan)]
+    others = [image for image in of_chart if image not in fitting]
+    others.sort(key=lambda image: not image.image.startswith(f"{ref}#{scan.release}."))
+    current = recorded or origin.previous
+    choices = [ChartChoice(image, digest, fits=True) for digest in (current, "") for image in fitting]
+    return choices + [ChartChoice(image, digest, fits=False) for digest in (current, recorded) for image in others]
 
 
 def patches(images: Iterable[ArchiveReference], ref: str) -> dict[str, ArchiveReference]:

@@ -12,7 +12,7 @@ from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, ChartScan, Origin, is_built_in, is_chart, origin_of, recipe_of
+from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, Origin, is_built_in, is_chart, origin_of, recipe_of
 from sealcluster.core.errors import TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
@@ -176,7 +176,7 @@ class ImageService:
         from sealcluster.images.assembly.chart import chart_image, known_chart_image  # noqa: PLC0415 - few clusters need it
 
         async with self._lock(f"building {ref} for {arch}"):
-            if info := await self._bundled_chart(build, ref, arch, digest, origin.scan or ChartScan()):
+            if info := await self._bundled_chart(build, ref, arch, digest, origin):
                 return info
             if info := await known_chart_image(build, ref, arch, digest, origin):
                 return info
@@ -184,14 +184,12 @@ class ImageService:
                 raise await self._run(bundles.lacking, self._settings, ref, arch, digest, 0)
             return await chart_image(build, ref, arch, digest, origin)
 
-    async def _bundled_chart(self, build: BuildContext, ref: str, arch: str, digest: str, scan: ChartScan) -> ImageInfo | None:
+    async def _bundled_chart(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo | None:
         """Return the image of a chart that fits an entry best, from the archives in the mirror setting."""
-        for image in bundles.charts(await self._run(bundles.bundled, self._settings), ref, scan):
-            fits = image.image == bundles.chart_name(ref, scan)
-            supersedes_record = fits and scan.provisional
+        for choice in bundles.chart_choices(await self._run(bundles.bundled, self._settings), ref, digest, origin):
             with suppress(ImageNotFound, ArchMismatch):  # another archive may have the right one
-                info = await self._from_archive(build.store, ref, image, arch, "" if supersedes_record else digest, build.meter)
-                return info if fits else replace(info, labels={**info.labels, UNCERTAIN: OTHER_VALUES})
+                info = await self._from_archive(build.store, ref, choice.image, arch, choice.digest, build.meter)
+                return info if choice.fits else replace(info, labels={**info.labels, UNCERTAIN: OTHER_VALUES})
         return None
 
     async def _from_bundles(self, store: ContentStore, ref: str, arch: str, digest: str, meter: Meter, recipe: int = 0) -> ImageInfo | None:

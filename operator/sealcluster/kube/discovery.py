@@ -11,7 +11,7 @@ from typing import TypeVar
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TransientError
-from sealcluster.core.objects import CLAIM, MAX_TEXT, Object, ObjectId, owner_references, printable
+from sealcluster.core.objects import CLAIM, MAX_TEXT, UNSEEN, Object, ObjectId, owner_references, printable
 from sealcluster.kube.client import ONLY_METADATA, KubeClient
 from sealcluster.kube.errors import NotFound, Refused, Unavailable
 from sealcluster.kube.resources import Resource
@@ -67,7 +67,7 @@ async def api_versions(client: KubeClient) -> frozenset[str]:
 async def dependents(client: KubeClient) -> tuple[Object, ...]:
     """Return the kind and the metadata of all claims, and of all objects that name an owner.
 
-    Raises TransientError if a kind that cannot be listed may hold data or own something.
+    Owners whose API does not answer are among them, as `UNSEEN`. Raises TransientError if a kind with data cannot be listed.
     """
     served = await _discover(client)
     collectable: dict[tuple[str, str], Resource] = {}
@@ -90,11 +90,14 @@ async def dependents(client: KubeClient) -> tuple[Object, ...]:
     silent |= {resource.group for resource, answer in listed.items() if answer is None}
     if not silent.isdisjoint(_DATA_GROUPS):
         raise _unknown_consequences("the API server does not list all of its own kinds")
+    unseen: dict[str, Object] = {}
     for each in found:
         for owner in owner_references(each):
-            if owner["apiVersion"].rpartition("/")[0] in silent:
-                raise _unknown_consequences(f"the API {owner['apiVersion']} does not answer, and has the owner of {ObjectId.of(each)}")
-    return tuple(sorted(found, key=ObjectId.of))
+            group = owner["apiVersion"].rpartition("/")[0]
+            if group in silent:
+                metadata = {"namespace": ObjectId.of(each).namespace, "name": owner["name"], "uid": owner["uid"]}
+                unseen[owner["uid"]] = {"apiVersion": owner["apiVersion"], "kind": owner["kind"], "metadata": metadata, UNSEEN: True}
+    return tuple(sorted((*found, *unseen.values()), key=ObjectId.of))
 
 
 async def _discover(client: KubeClient) -> dict[str, dict[Resource, frozenset[str]] | None]:

@@ -76,14 +76,16 @@ class Objects:
             self._forget(object_id.api_version, object_id.kind)
             raise TransientError(error.message, reason=Reason.ADD_ON_FAILED) from error
 
-    async def mark(self, client: KubeClient, object_id: ObjectId, uid: str, metadata: Object) -> None:
-        """Patch the metadata of the object with this UID, unless it is gone or another one has its name."""
+    async def patch(self, client: KubeClient, object_id: ObjectId, uid: str, patch: Object) -> None:
+        """Merge a patch into the object with this UID, unless it is gone or another one has its name."""
         found = await self.find(client, object_id)
         if found is None or uid_of(found) != uid:
             return
         resource = await self._resource(client, found["apiVersion"], object_id.kind)
         with _failures_of_the_object():
-            await client.patch(resource, object_id.name, {"metadata": {**metadata, "uid": uid}}, object_id.namespace or "default")
+            await client.patch(
+                resource, object_id.name, {**patch, "metadata": {**patch.get("metadata", {}), "uid": uid}}, object_id.namespace or "default"
+            )
 
     async def delete(self, client: KubeClient, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
         """Delete the object with this UID, unless it is gone or another one has its name."""

@@ -276,10 +276,9 @@ class KubeWorkload:
         """Apply an object on the server, and return it as it is stored."""
         return await self._with_objects(lambda objects, client: objects.apply(client, manifest))
 
-    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
-        """Set annotations and labels of the object with this UID, if it still exists."""
-        metadata = {"annotations": dict(annotations), "labels": dict(labels)}
-        await self._with_objects(lambda objects, client: objects.mark(client, object_id, uid, metadata))
+    async def patch_object(self, object_id: ObjectId, uid: str, patch: Object) -> None:
+        """Merge a patch into the object with this UID, if it still exists."""
+        await self._with_objects(lambda objects, client: objects.patch(client, object_id, uid, patch))
 
     async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
         """Delete the object with this UID, if it still exists."""

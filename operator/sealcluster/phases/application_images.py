@@ -53,7 +53,7 @@ from sealcluster.rules.add_ons.order import (
     wait_for_unreachable_runner,
 )
 from sealcluster.rules.add_ons.sealos_images import find_sealos_call, installs_tool
-from sealcluster.rules.add_ons.state import Need, Verdict, is_left_alone, judge_add_on
+from sealcluster.rules.add_ons.state import Need, Verdict, has_returned, is_left_alone, judge_add_on
 from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd.restore import before_restore
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
@@ -62,6 +62,7 @@ from sealcluster.rules.rootfs_files import application_files
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
 INSTALL = ActionType("install", "install {subject}", Stops.NOTHING)
 RECORD = ActionType("record", "record the configs of {subject}", Stops.NOTHING)
+RESUME = ActionType("resume", "record that {subject} is in the spec again", Stops.NOTHING)
 APPLY = ActionType("apply", "apply the add-on {subject}", Stops.NOTHING)
 REMOVE = ActionType("remove", "remove the add-on {subject}", Stops.PODS)
 
@@ -114,28 +115,33 @@ class ApplicationImages(Phase):
         images = [image for image in view.any_images if image.type == "application"]
         actions: list[Action] = []
         problems: list[Problem] = []
-        earlier_change: Wait | None = None
-        before_network: Wait | None = None
+        blocking: dict[str, Action | None] = {}
         # Removals come first, because they make room. A later add-on goes before those whose controllers it may need.
         removed = [image for image in reversed(images) if image not in view.applications]
         for image in (*removed, *view.applications):
-            wait = before_network if needed_for_network(view, image) else earlier_change
             try:
-                step = self._next_step(view, image, wait)
+                step = self._next_step(view, image, self._wait_for_earlier_change(view, image, blocking))
             except TerminalError as error:
                 problems.append(self._problem(error, image.name))
                 step = _Step(blocks_later=image not in removed)
             if step.action is not None:
                 actions.append(step.action)
             if step.blocks_later:
-                earlier_change = waits.for_step(f"image {image.name}, which comes first", self.name, image.name)
-                if not _may_need_network(view, step.action):
-                    before_network = earlier_change
+                blocking[image.name] = step.action
         unfinished = len(problems) + sum(not action.housekeeping for action in actions)
         return PhasePlan(tuple(actions), tuple(problems), done=len(images) - unfinished, total=len(images))
 
+    def _wait_for_earlier_change(self, view: ClusterView, image: ImageInfo, earlier: Mapping[str, Action | None]) -> Wait | None:
+        """Return the wait for the last of these changes that has to come before one of this image."""
+        for name, action in reversed(list(earlier.items())):
+            if not _lets_pass(view, action, image):
+                return waits.for_step(f"image {name}, which comes first", self.name, name)
+        return None
+
     def _next_step(self, view: ClusterView, image: ImageInfo, earlier_change: Wait | None) -> _Step:
         """Return what an application needs next. Raises TerminalError if it is refused."""
+        if has_returned(view, image.name):
+            return _Step(Action(self.name, RESUME, why="its entry is back", subject=image.name, housekeeping=True))
         if is_left_alone(view, image.name):
             return _Step()
         if not _lacks_referenced_configs(view):
@@ -143,7 +149,8 @@ class ApplicationImages(Phase):
         if is_add_on(view.spec, image):
             verdict = judge_add_on(view, image)
             action = self._plan_add_on(view, image, verdict, earlier_change)
-            is_being_removed = verdict.need is Need.REMOVE and self.key("", REMOVE, image.name) not in view.failures
+            is_under_way = action is not None and not action.waiting_for and action.key not in view.failures
+            is_being_removed = verdict.need is Need.REMOVE and is_under_way
             return _Step(action, blocks_later=verdict.need is Need.APPLY or is_being_removed)
         if not _commands_succeeded(view, image):
             _refuse_sealos_calls(view, image)
@@ -277,6 +284,10 @@ class ApplicationImages(Phase):
         if action.type in (APPLY, REMOVE):
             await self._change_add_on(context, view, action)
             return
+        if action.type is RESUME:
+            returned = replace(view.state.guests[action.subject], abandoned="")
+            await context.executor.update_state(lambda state: state.with_guest(action.subject, returned))
+            return
         if action.type is RECORD:
             application = next(image for image in view.applications if image.name == action.subject)
             record = replace(view.state.guests[application.name], configs=configs_digest(view, application))
@@ -380,10 +391,14 @@ def _first_unready_add_on(view: ClusterView) -> ConditionValue | None:
 
 
 # --- what an application needs -------------------------------------------------------------------------------------
-def _may_need_network(view: ClusterView, action: Action | None) -> bool:
-    """Return True if applying an add-on has failed while the pod network is still to come. Its webhooks and hooks need one."""
-    has_failed = action is not None and action.type is APPLY and action.key in view.failures
-    return has_failed and lacks_pod_network(view)
+def _lets_pass(view: ClusterView, earlier: Action | None, image: ImageInfo) -> bool:
+    """Return True if the earlier change of an add-on has failed, and a change of this image may be its remedy."""
+    if earlier is None or earlier.type is not APPLY or earlier.key not in view.failures:
+        return False
+    if needed_for_network(view, image) and lacks_pod_network(view):  # webhooks and hooks need one
+        return True
+    is_installed = image.name in view.state.guests  # so it may have the object that the earlier one wants
+    return is_installed and view.failures[earlier.key].problem.reason is Reason.ADD_ON_NEEDS_CONSENT
 
 
 def _lacks_referenced_configs(view: ClusterView) -> bool:

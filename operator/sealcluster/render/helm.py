@@ -30,6 +30,8 @@ def read_revision(record: Object) -> Revision:
         text = "" if labels["status"] == "superseded" else str(release.get("manifest", ""))
         hooks = []
         for hook in release.get("hooks") or ():
+            if hook["events"] == ["test"]:  # Helm does not even check these
+                continue
             hooks += [Hook(each, frozenset(hook["events"])) for each in _in_namespace(origin, hook["manifest"], namespace)]
         return Revision(
             record=ObjectId.of(record),
@@ -37,7 +39,7 @@ def read_revision(record: Object) -> Revision:
             number=int(labels["version"]),
             status=labels["status"],
             description=str(field_at(release, "info", "description") or ""),
-            objects=frozenset(map(ObjectId.of, _in_namespace(origin, text, namespace))),
+            manifests={ObjectId.of(each): each for each in _in_namespace(origin, text, namespace)},
             hooks=tuple(hooks),
             values=dict(release.get("config") or {}),
         )

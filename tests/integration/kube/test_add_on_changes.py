@@ -11,9 +11,9 @@ import yaml
 from eventually import eventually
 from labkit.add_on_plane import PlayedJobs, add_on_plane, workload_of
 from labkit.chart import ROOT, helm
-from labkit.small_charts import GROUP, claim, config_map, definition, manifest, workload, write_repository
-from sealcluster.core.errors import JobFailed, TerminalError, TransientError
-from sealcluster.core.objects import DEFINITION, ObjectId, condition, owner_references, uid_of
+from labkit.small_charts import GROUP, claim, config_map, definition, manifest, owned_by, workload, write_repository
+from sealcluster.core.errors import JobFailed, TerminalError
+from sealcluster.core.objects import DEFINITION, UNSEEN, ObjectId, condition, owner_references, uid_of
 from sealcluster.core.ops import File
 from sshkit.machine import OURS
 
@@ -73,13 +73,6 @@ def differences(ours, helms):
         if fields := sorted(key for key in ours[name] | helms[name] if ours[name].get(key) != helms[name].get(key)):
             found[name] = fields
     return found
-
-
-def owned_by(owner):
-    """Return the metadata of a dependent of this object."""
-    key = ObjectId.of(owner)
-    reference = {"apiVersion": key.api_version, "kind": key.kind, "name": key.name, "uid": uid_of(owner), "controller": True}
-    return {"namespace": key.namespace, "ownerReferences": [reference]}
 
 
 class Twins:
@@ -211,7 +204,15 @@ async def remove(twins):
 def test_the_manual_lists_the_differences_that_these_tests_show():
     table = (ROOT / "docs/add-on-changes.md").read_text().partition("## Differences from Helm")[2]
     topics = [" ".join(line.split("|")[1].split()[:3]) for line in table.splitlines() if line.startswith("| ")]
-    shown = ["definitions in the", "claims, volumes, namespaces", "an object of", "a failed first", "time for hooks", "delete hooks"]
+    shown = [
+        "definitions in the",
+        "claims, volumes, namespaces",
+        "an object of",
+        "a failed first",
+        "fields that a",
+        "time for hooks",
+        "delete hooks",
+    ]
     assert topics == ["Topic", *shown, "history"]
 
 
@@ -259,6 +260,17 @@ async def test_what_kustomize_no_longer_makes_is_deleted(cluster, tmp_path):
         assert [each["data"] for each in await cluster.api.list_objects("v1", "ConfigMap", labels="app=site")] == [{"colour": colour}]
 
 
+async def test_a_chart_is_upgraded_although_its_definition_stops_serving_the_version_of_its_objects(cluster):
+    uids = set()
+    for number in (1, 2):
+        await cluster.want_chart("maps", f"{number}.0.0")
+        await cluster.apply("maps")
+        uids |= {each["metadata"]["uid"] for each in await cluster.api.list_objects(f"maps.example/v{number}", "Map")}
+    kind = await cluster.api.find_object(ObjectId.of(definition("Map", group="maps.example")))
+    assert [each["name"] for each in kind["spec"]["versions"] if each["served"]] == ["v2"]
+    assert len(uids) == 1
+
+
 async def test_an_object_is_removed_although_its_version_is_no_longer_served(cluster, module_plane, tmp_path):
     await cluster.api.apply_object(definition("Rule", group="rules.example"))
     (tmp_path / "rule/manifests").mkdir(parents=True)
@@ -281,13 +293,15 @@ async def test_rendering_leaves_nothing_on_the_host(cluster, code):
     assert set(cluster.host.box.root.rglob("*")) == before
 
 
-async def test_an_interrupted_rendering_leaves_nothing_on_the_host(cluster):
-    def copies():
-        return list(cluster.host.file("/run").glob("sealcluster-*"))
+@pytest.mark.parametrize("program", ["tar", "helm"])
+async def test_an_interrupted_rendering_leaves_nothing_on_the_host(cluster, program):
+    def copies(below=""):
+        return list(cluster.host.file("/run").glob(f"sealcluster-*{below}"))
 
-    command = "while echo more; do sleep 0.1; done"
-    rendering = asyncio.create_task(cluster.host.port().render([], [], command, OURS.cluster_id))
-    await eventually(lambda: asyncio.to_thread(copies), "the temporary copy")
+    # This program runs until the connection is gone, and then succeeds.
+    cluster.host.box.tool(program, "#!/bin/sh\ntouch started\n(while echo more; do sleep 0.1; done)\nexit 0\n")
+    rendering = asyncio.create_task(cluster.host.port().render([], [], "helm", OURS.cluster_id))
+    await eventually(lambda: asyncio.to_thread(copies, "/image/started"), f"the start of {program}")
     rendering.cancel()
     await cluster.host.close()
     await eventually(lambda: asyncio.to_thread(lambda: not copies()), "the end of the temporary copy")
@@ -332,7 +346,7 @@ async def dead_api(api):
     await api.delete_object(ObjectId.of(found), uid_of(found))
 
 
-async def test_a_dead_extension_of_the_api_holds_deletions_only_if_it_owns_something(api, dead_api):
+async def test_the_owners_in_a_dead_extension_of_the_api_are_known_from_their_dependents(api, dead_api):
     owner = await api.apply_object(config_map("owner"))
     dependent = await api.apply_object(config_map("dependent", owned_by(owner)))
     assert uid_of(dependent) in map(uid_of, await api.dependents())
@@ -340,5 +354,4 @@ async def test_a_dead_extension_of_the_api_holds_deletions_only_if_it_owns_somet
 
     unseen = manifest(dead_api, "Thing", "unseen", {"namespace": "default", "uid": "1"})
     await api.apply_object(config_map("dependent", owned_by(unseen)))
-    with pytest.raises(TransientError, match="does not answer, and has the owner of ConfigMap default/dependent"):
-        await api.dependents()
+    assert {**unseen, UNSEEN: True} in await api.dependents()

@@ -84,9 +84,12 @@ def test_a_release_that_was_installed_by_hand_keeps_its_values(tried_before):
         helm.apply(with_metadata(shared("a person"), annotations=marks))
         problem = await refused_edit(sim, having(entry("default", values={"same": 1})), "the Helm release default/default")
         assert problem.message.endswith("a takeover resets the values encryption.key")
-        await sim.apply(having(entry("default", mode="Remove")), SOON)
+        if tried_before:
+            await refused_edit(sim, having(entry("default", mode="Remove")), "the Helm release default/default")
+        else:
+            await sim.apply(having(entry("default", mode="Remove")), SOON)
         assert holder(sim) == "a person" and len(names(sim, "Secret")) == 1
-        await sim.apply(having(entry("default", takeOver="Objects")), SOON)
+        await sim.apply(having(entry("default", values={"same": 1}, takeOver="Objects")), SOON)
         await sim.apply(having(entry("default", values={"same": 2})), SOON)
         assert holder(sim) == "the entry"
 

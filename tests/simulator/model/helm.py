@@ -161,13 +161,18 @@ class _Release:
                 api.apply(each)
 
     async def _run_hooks(self, event: str) -> None:
-        """Create each hook of the event in place of whatever has its name, and wait for those that are Jobs."""
+        """Create each hook of the event as its delete policy says, and wait for those that are Jobs."""
         timeout = float((_options(self._words, "--timeout") or ["300s"])[0].removesuffix("s"))
         for hook in self._chart.hooks:
             if event not in annotation(hook, _HOOK).split(","):
                 continue
             key = ObjectId.of(hook, self._namespace)
-            (await self._api()).delete(key)
+            policy = annotation(hook, "helm.sh/hook-delete-policy") or "before-hook-creation"
+            api = await self._api()
+            if "before-hook-creation" in policy:
+                api.delete(key)
+            if api.find(key) is not None:
+                raise TransientError(f"{event} hooks failed: {key} already exists")
             found = (await self._api()).apply(merge(hook, {"metadata": {"namespace": key.namespace}}))
             deadline = self._run.now + timeout
             while key.kind == "Job" and not condition(found, "Complete"):
@@ -175,6 +180,8 @@ class _Release:
                     raise TransientError(f"{event} hooks failed: job {key.name} has failed, or timed out")
                 await asyncio.sleep(2)
                 found = (await self._api()).find(key) or found
+            if "hook-succeeded" in policy:
+                (await self._api()).delete(key)
 
     async def _replace(self, old: dict[ObjectId, Object], new: dict[ObjectId, Object]) -> None:
         owner = dict(zip(_OWNER, (self._namespace, self._name), strict=True))

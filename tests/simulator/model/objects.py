@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import copy
 import re
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from typing import TYPE_CHECKING, Any
@@ -111,13 +110,15 @@ class ObjectApi:
             self._reconcile_claims(key, former)
         return self._served(key)
 
-    def mark(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
-        """Patch annotations and labels. As on a real server, a patch owns only the fields that it changes."""
+    def patch(self, object_id: ObjectId, uid: str, patch: Object) -> None:
+        """Merge a patch. As on a real server, it owns only the annotations and labels that it changes."""
         key = self._key(object_id)
         if key is None or key not in self.kube.objects or self.kube.objects[key].uid != uid:
             return
         stored = self.kube.objects[key]
-        for section, given in (("annotations", annotations), ("labels", labels)):
+        if content := {name: value for name, value in patch.items() if name != "metadata"}:
+            ObjectApi(self.model, self.kube, "helm").apply(merge(stored.fields.get("helm", stored.body), content))
+        for section, given in patch.get("metadata", {}).items():
             for name, value in given.items():
                 if field_at(stored.body, "metadata", section, name) == value:
                     continue

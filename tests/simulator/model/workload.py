@@ -224,9 +224,9 @@ class ModelWorkload:
         """Apply an object on the server."""
         return self._objects(await self._writable(f"applying {ObjectId.of(manifest)}")).apply(manifest)
 
-    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
-        """Patch the metadata of an object if its UID matches."""
-        self._objects(await self._writable(f"patching {object_id}")).mark(object_id, uid, annotations, labels)
+    async def patch_object(self, object_id: ObjectId, uid: str, patch: Object) -> None:
+        """Merge a patch into the object with this UID, if it still exists."""
+        self._objects(await self._writable(f"patching {object_id}")).patch(object_id, uid, patch)
 
     async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
         """Delete an object if its UID matches."""

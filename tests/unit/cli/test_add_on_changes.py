@@ -13,7 +13,9 @@ pytestmark = pytest.mark.scenarios
 
 def test_a_change_is_shown_refused_and_acknowledged(cli):
     cli.machines("a")
-    push_chart(cli.environment, "registry.example/db:v1", [stateful_set("", "db", 2), stateful_set("", "log")])
+    log = stateful_set("", "log")
+    del log["spec"]["persistentVolumeClaimRetentionPolicy"]
+    push_chart(cli.environment, "registry.example/db:v1", [stateful_set("", "db", 2), log])
     push_chart(cli.environment, "registry.example/db:v2", [stateful_set("", "db")])
     assert cli.run("registry.example/db:v1").code == 0
     model = cli.environment.model

@@ -9,6 +9,7 @@ import sys
 import tarfile
 import threading
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -20,6 +21,7 @@ from sealcluster.api import ClusterImage
 from sealcluster.api.built_in import own_version
 from sealcluster.cli.main import app
 from sealcluster.core.builtin import packing_warnings
+from sealcluster.core.digest import digest
 from sealcluster.core.image_records import provisional_digest, recorded, request_for, scan_to_record
 from sealcluster.core.ports import PullAuth
 from sealcluster.core.state import StateRecord
@@ -363,21 +365,22 @@ class Site:
     def __init__(self) -> None:
         self.records = {}
 
-    def takes(self, fields: dict, bundles: str) -> tuple[list[str], bool]:
+    def takes(self, fields: dict, bundles: str, arch: str = "amd64") -> tuple[list[str], bool]:
         """Return the tags of the container images, and whether the status warns of other values."""
         entry = ClusterImage.model_validate(fields)
         provisional = provisional_digest(entry, {})
-        request = request_for(StateRecord("id", images=self.records), entry, "amd64", provisional)
+        request = request_for(StateRecord("id", images=self.records), entry, arch, provisional)
 
         async def resolve():
             service = ImageService(ImageSettings(Path.cwd() / "site", archive_directory=Path.cwd(), mirror=Mirror.parse([bundles])))
             try:
-                return await service.resolve(entry.name, entry.ref, "amd64", PullAuth(), digest=request.digest, origin=request.origin)
+                return await service.resolve(entry.name, entry.ref, arch, PullAuth(), digest=request.digest, origin=request.origin)
             finally:
                 await service.close()
 
         info = asyncio.run(resolve())
-        self.records[entry.name] = recorded(None, info, "amd64", scan_to_record(entry, request, info, provisional))
+        scan = scan_to_record(entry, request, info, provisional)
+        self.records[entry.name] = recorded(self.records.get(entry.name), info, arch, scan)
         return [tag for _, tag in info.registry.tags()], "other values" in " ".join(packing_warnings(entry.name, info))
 
 
@@ -403,6 +406,83 @@ def test_a_bundle_that_fits_takes_the_place_of_one_for_other_values(image, helm:
     assert site.takes({"name": "plain", "ref": CHART}, "new.tar,old.tar") == (["2"], False)
     assert site.takes(SHOP, "old.tar") == (["2"], True)
     assert site.takes(SHOP, "old.tar,new.tar") == (["3"], False)
+
+
+def released_site(fields: dict, bundles: str) -> Site:
+    """Return a site that has the entry's record as 576c959d wrote it."""
+    site = Site()
+    site.takes(fields, bundles)
+    scan = digest(json.dumps([ClusterImage.model_validate(fields).values, None], sort_keys=True))
+    site.records = {name: replace(record, scan=scan) for name, record in site.records.items()}
+    return site
+
+
+@pytest.mark.parametrize("bundles", ["new.tar,old.tar", "old.tar,new.tar", "new.tar"])
+def test_the_warning_of_a_released_cluster_ends_with_a_bundle_that_fits(image, helm: FakeHelm, bundles: str) -> None:
+    image("bundle", CHART, "--file=old.tar")
+    image("bundle", manifest_option([SHOP]), "--file=new.tar")
+    assert released_site(SHOP, "old.tar").takes(SHOP, bundles) == (["3"], False)
+
+
+@pytest.mark.parametrize("settings", [{}, {"values": SHOP["values"]}, {"valuesFrom": BLOG["valuesFrom"]}])
+def test_a_released_cluster_keeps_its_record_among_bundles_of_default_values(image, helm: FakeHelm, upstream: Upstream, settings) -> None:
+    entry = {"name": "shop", "ref": CHART, **settings}
+    image("bundle", CHART, "--file=old.tar")
+    upstream.add_chart("charts.example", "web", "1.0.0", gzip.compress(files({"web/Chart.yaml": "name: web # published again"})))
+    image("bundle", CHART, "--file=new.tar")
+    site = released_site(entry, "old.tar")
+    before = dict(site.records)
+    site.takes(entry, "new.tar,old.tar")
+    assert site.records == before != released_site(entry, "new.tar").records
+
+
+def test_an_entry_that_gets_values_from_takes_the_bundle_for_them(image, helm: FakeHelm) -> None:
+    before = {key: value for key, value in BLOG.items() if key != "valuesFrom"}
+    image("bundle", manifest_option([before]), "--file=old.tar")
+    image("bundle", manifest_option([BLOG], BLOG_VALUES), "--file=new.tar")
+    site = Site()
+    site.takes(before, "old.tar")
+    assert site.takes(BLOG, "new.tar,old.tar") == (["4"], False)
+    assert site.takes(before, "new.tar,old.tar") == (["2"], False)
+
+
+def test_a_new_bundle_for_a_changed_secret_is_taken_once_the_entry_lists_the_image(image, helm: FakeHelm) -> None:
+    changed = {**BLOG_VALUES, "stringData": {"values": "image: quay.io/acme/web:3"}}
+    listing = {**BLOG, "chart": {**BLOG["chart"], "images": ["quay.io/acme/web:3"]}}
+    image("bundle", manifest_option([BLOG], BLOG_VALUES), "--file=old.tar")
+    image("bundle", manifest_option([BLOG], changed), "--file=new.tar")
+    image("bundle", manifest_option([listing], changed), "--file=listing.tar")
+    site = Site()
+    site.takes(BLOG, "old.tar")
+    assert site.takes(BLOG, "new.tar,old.tar") == (["4"], False)
+    assert site.takes(listing, "old.tar,listing.tar") == (["3"], False)
+
+
+def test_a_password_in_a_secret_leaves_no_trace_in_a_bundle(image, helm: FakeHelm) -> None:
+    changed = {**BLOG_VALUES, "stringData": {"values": BLOG_VALUES["stringData"]["values"].replace("canary", "finch")}}
+    image("bundle", manifest_option([BLOG], BLOG_VALUES), "--file=old.tar")
+    image("bundle", manifest_option([BLOG], changed), "--file=new.tar")
+    assert sha(Path("old.tar").read_bytes()) == sha(Path("new.tar").read_bytes())
+
+
+def test_an_unrelated_value_does_not_take_the_cluster_back_to_an_older_bundle(image, helm: FakeHelm) -> None:
+    newer = {**SHOP, "values": {"image": "quay.io/acme/web:4"}}
+    image("bundle", manifest_option([SHOP]), "--file=old.tar")
+    image("bundle", manifest_option([newer]), "--file=new.tar")
+    site = Site()
+    assert site.takes(newer, "old.tar,new.tar") == (["4"], False)
+    assert site.takes({**newer, "values": {**newer["values"], "replicas": 2}}, "old.tar,new.tar") == (["4"], True)
+
+
+def test_a_further_architecture_warns_until_a_bundle_fits_it_too(image, helm: FakeHelm) -> None:
+    image("bundle", CHART, "--arch=arm64", "--file=old.tar")
+    for arch in ("amd64", "arm64"):
+        image("bundle", manifest_option([SHOP]), f"--arch={arch}", f"--file={arch}.tar")
+    site = Site()
+    for _ in range(3):
+        assert site.takes(SHOP, "old.tar,amd64.tar") == (["3"], False)
+        assert site.takes(SHOP, "old.tar,amd64.tar", "arm64") == (["2"], True)
+    assert site.takes(SHOP, "old.tar,amd64.tar,arm64.tar", "arm64") == (["3"], False)
 
 
 def test_a_bundle_needs_images_and_all_their_values(image) -> None:

@@ -9,6 +9,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
+from sealcluster.api import ClusterImage
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.assembly.chart import chart_url, download_chart
 from sealcluster.images.assembly.chart_index import Listed, choose_version, versions_in
@@ -108,9 +109,11 @@ class Repository(RawTestServer):
 
     def __init__(self, stranger=200, member=200, chart="/files/web.tgz", redirect=""):
         self.logins = []
+        self.paths = []
 
         async def answer(request):
             self.logins.append("Authorization" in request.headers)
+            self.paths.append(request.raw_path)
             status = member if self.logins[-1] else stranger
             if request.path.endswith("index.yaml"):
                 return web.json_response({"entries": {"web": [{"version": "1.0.0", "urls": [chart]}]}}, status=status)
@@ -123,18 +126,25 @@ class Repository(RawTestServer):
         return f"http://127.0.0.1:{self.port}"
 
 
-async def download(folder, url, *other_urls, **more):
+async def download(folder, url, *other_urls, path="stable", **more):
     """Download the chart, with a login for the path of its repository."""
     hosts = [urlsplit(each).netloc for each in (url, *other_urls)]
     settings = ImageSettings(folder / "store", plain_http=frozenset(hosts), attempts=1, **more)
-    async with opened(settings) as service, service.build_context("web", PullAuth({f"{hosts[0]}/stable": LOGIN})) as build:
-        return await download_chart(build, f"chart:{url}/stable/web:1.0.0")
+    async with opened(settings) as service, service.build_context("web", PullAuth({f"{hosts[0]}/{path}": LOGIN})) as build:
+        return await download_chart(build, ClusterImage(name="web", ref=f"chart:{url}/{path}/web:1.0.0").ref)
 
 
 async def test_the_login_goes_with_the_first_request_to_all_paths_of_the_server(tmp_path):
     async with Repository(stranger=404) as private:
         assert await download(tmp_path, private.url) == b"the chart"
     assert private.logins == [True, True]
+
+
+async def test_a_repository_may_have_an_escaped_path_as_at_gitlab(tmp_path):
+    path = "api/v4/projects/team%2Fshop/packages/helm/stable"
+    async with Repository(stranger=404, chart="charts/web.tgz") as private:
+        assert await download(tmp_path, private.url, path=path) == b"the chart"
+    assert private.paths == [f"/{path}/index.yaml", f"/{path}/charts/web.tgz"]
 
 
 @pytest.mark.parametrize("way", ["chart", "redirect"])
@@ -149,6 +159,16 @@ async def test_a_refused_login_is_an_error_only_if_the_repository_is_private(tmp
         assert await download(tmp_path, public.url) == b"the chart"
         with pytest.raises(ImageAuthFailed, match="rejects the credentials"):
             await download(tmp_path, private.url)
+
+
+async def test_a_realm_that_is_no_url_is_not_asked_for_a_token(tmp_path):
+    async def refuse(_request):
+        return web.Response(status=401, headers={"WWW-Authenticate": 'Bearer realm="charts"'})
+
+    async with RawTestServer(refuse) as server:
+        url = f"http://127.0.0.1:{server.port}"
+        with pytest.raises(ImageAuthFailed, match="rejects the credentials"):
+            await download(tmp_path, url, proxy=url)  # as the proxy, it keeps a request for any other host on loopback
 
 
 @pytest.mark.parametrize(("status", "remedy"), [(429, "rate limit"), (503, "has a fault"), (407, "the proxy's URL")])

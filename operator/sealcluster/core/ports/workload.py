@@ -130,8 +130,8 @@ class Workload(Protocol):
         """Apply an object on the server, and take its fields from other managers. Returns it as it is stored. Raises UnknownKind."""
         ...
 
-    async def mark_object(self, object_id: ObjectId, uid: str, annotations: Mapping[str, str | None], labels: Mapping[str, str]) -> None:
-        """Set annotations and labels of the object with this UID, if it still exists. None removes one. No apply withdraws them."""
+    async def patch_object(self, object_id: ObjectId, uid: str, patch: Object) -> None:
+        """Merge a patch into the object with this UID, if it still exists. None removes a field. No apply withdraws what it sets."""
         ...
 
     async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
@@ -139,7 +139,7 @@ class Workload(Protocol):
         ...
 
     async def dependents(self) -> tuple[Object, ...]:
-        """Return the kind and the metadata of all claims, and of all objects that name an owner."""
+        """Return the kind and the metadata of all claims, and of all objects that name an owner, and the `UNSEEN` owners."""
         ...
 
     async def api_versions(self) -> frozenset[str]:

@@ -28,7 +28,7 @@ from sealcluster.images.store import records
 from sealcluster.readers import yaml_reader
 from sealcluster.render.part_files import tar_files
 
-_REF = re.compile(r"chart:((?:https?|oci)://[-a-zA-Z0-9._:/~]+)/([-a-zA-Z0-9._]+):([-a-zA-Z0-9.+]+)")
+_REF = re.compile(r"chart:((?:https?|oci)://(?:[-a-zA-Z0-9._:/~]|%[0-9a-fA-F]{2})+)/([-a-zA-Z0-9._]+):([-a-zA-Z0-9.+]+)")
 _PACKED = "charts/chart.tgz"
 _CHART_LAYERS = ("application/vnd.cncf.helm.chart.content.v1.tar+gzip", "application/tar+gzip")
 _DEFAULT_PORTS = {"http": 80, "https": 443}

@@ -153,7 +153,9 @@ class Transport:
 
     async def _log_in(self, challenges: list[Challenge], login: Login, what: str) -> None:
         schemes = {challenge.scheme: challenge.parameters for challenge in challenges}
-        if "bearer" in schemes and "realm" in schemes["bearer"]:
+        # Outside of registries, a realm may be a mere name.
+        names_token_service = "//" in schemes.get("bearer", {}).get("realm", "")
+        if names_token_service:
             self._tokens[login.key] = await self._token(schemes["bearer"], login, what)
         elif "basic" in schemes and login.basic:
             self._tokens[login.key] = login.basic, time.monotonic() + 3_600

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import groupby
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import ADD_ON, holds_data
 from sealcluster.core.errors import TransientError
 from sealcluster.core.helm import Hook
-from sealcluster.core.objects import WORKLOADS, Object, ObjectId, annotation, condition, field_at, short_list, uid_of
+from sealcluster.core.objects import Object, ObjectId, annotation, condition, field_at, short_list, uid_of
 from sealcluster.core.ports import Workload
 from sealcluster.phases.base import Context
 from sealcluster.phases.steps.add_on_survey import read_objects
-from sealcluster.render.manifests import WEBHOOKS, merged
-from sealcluster.rules.add_ons.deletion import Deletion
+from sealcluster.render.manifests import merged
+from sealcluster.rules.add_ons.deletion import Deletion, Stage
 
 PATIENCE = 180.0
 """Seconds for which one attempt waits for a definition, a webhook or a finalizer."""
@@ -27,7 +26,7 @@ POLL = 1.0
 HOOK_RUN = "sealcluster.io/hook-run"
 """Annotation of a delete hook's object that tells this run of it from earlier ones."""
 
-_CUSTOM, _SERVED_BY_PODS, _WORKLOAD, _OTHER = range(4)
+_EXPIRY = "ttlSecondsAfterFinished"
 
 
 @dataclass
@@ -49,18 +48,19 @@ class AddOnObjects:
 
     async def _apply(self, manifest: Object) -> None:
         """Apply an object, and retry for a while: its kind may be new, and a webhook may not answer yet."""
+        await self._wait(lambda: _passing_obstacle(self.api.apply_object(manifest)))
 
-        async def attempt() -> str | None:
-            """Apply the object once. Return the error's message if another attempt may succeed."""
-            try:
-                await self.api.apply_object(manifest)
-            except TransientError as error:
-                if error.reason is not Reason.ADD_ON_FAILED:
-                    raise
-                return error.message
-            return None
+    async def annotate(self, found: Object, annotations: Mapping[str, str | None]) -> None:
+        """Set annotations of an existing object. None removes one."""
+        await self.patch(found, {"metadata": {"annotations": annotations}})
 
-        await self._wait(attempt)
+    async def patch(self, found: Object, patch: Object) -> None:
+        """Patch an existing object, and retry for a while if a webhook does not answer."""
+        await self._wait(lambda: self.try_to_patch(found, patch))
+
+    async def try_to_patch(self, found: Object, patch: Object) -> str | None:
+        """Patch an existing object once. Return the error's message if a webhook does not answer."""
+        return await _passing_obstacle(self.api.patch_object(ObjectId.of(found), uid_of(found), patch))
 
     async def wait_for_all(self, manifests: Sequence[Object], find_obstacle: Callable[[Object], str | None]) -> None:
         """Wait until `find_obstacle` finds none in any of these objects."""
@@ -78,27 +78,24 @@ class AddOnObjects:
         return text if problem is None else f"{text}: {problem.text}"
 
     # --- deleting --------------------------------------------------------------------------------------------------
-    async def delete(self, deletion: Deletion) -> None:
-        """Delete the objects with their dependents, except the spared ones.
-
-        Custom resources go first, because their controllers have to run until they are gone. Webhooks and APIServices
-        follow, which would refuse requests without their pods. What pods need stays until they have ended.
-        """
+    async def delete(self, deletion: Deletion, stage: Stage) -> None:
+        """Delete the objects of one stage with their dependents, except the spared ones."""
+        custom = (each for each in deletion.collected if ObjectId.of(each).is_custom)
+        named = {uid_of(each) for each in (*deletion.roots, *deletion.orphaned, *custom)}
         going = (*deletion.roots, *deletion.collected)
-        for stage, group in groupby(sorted((*deletion.roots, *deletion.orphaned), key=_stage), key=_stage):
-            objects = list(group)
-            for found in objects:
-                orphans = uid_of(found) in deletion.orphaning
-                await self.api.delete_object(ObjectId.of(found), uid_of(found), orphan=orphans)
-                if orphans:
-                    await self._wait_until_gone([found])
-            if stage == _CUSTOM:
-                await self._wait_until_gone(objects)
-            if stage == _WORKLOAD:
-                await self._poll(lambda: self._reason_not_gone(each for each in going if each["kind"] == "Pod"), POD_PATIENCE)
+        objects = [each for each in going if uid_of(each) in named and Stage.of(each) is stage]
+        for found in objects:
+            orphans = uid_of(found) in deletion.orphaning
+            await self.api.delete_object(ObjectId.of(found), uid_of(found), orphan=orphans)
+            if orphans:
+                await self._wait_until_gone([found])
+        if stage is Stage.CUSTOM:
+            await self._wait_until_gone(objects)
+        if stage is Stage.WORKLOAD:
+            await self._poll(lambda: self._reason_not_gone(each for each in going if each["kind"] == "Pod"), POD_PATIENCE)
 
     async def _wait_until_gone(self, objects: Sequence[Object]) -> None:
-        await self._wait(lambda: self._reason_not_gone(objects))
+        await self._wait(lambda: self._reason_not_gone(objects), PATIENCE)
 
     async def _reason_not_gone(self, objects: Iterable[Object]) -> str | None:
         """Return a text that names the first of these objects that still exists; None if all are gone."""
@@ -122,13 +119,14 @@ class AddOnObjects:
             is_kept = found is not None and holds_data(hook.id)
             if not is_started and not is_kept:
                 await self._delete_hook(hook)
-                await self._apply(merged(hook.manifest, {"metadata": {"annotations": {HOOK_RUN: run}}}))
+                await self._apply(merged(_lasting(hook.manifest), {"metadata": {"annotations": {HOOK_RUN: run}}}))
             await self._wait_for_hook(hook)
 
     async def tidy_hooks(self, hooks: Sequence[Hook]) -> None:
         """Delete the objects of these hooks that are to go once they have succeeded."""
         for hook in reversed(hooks):
-            if hook.is_deleted("hook-succeeded") and not holds_data(hook.id):
+            expires = field_at(hook.manifest, "spec", _EXPIRY) is not None
+            if (hook.is_deleted("hook-succeeded") or expires) and not holds_data(hook.id):
                 await self._delete_hook(hook)
 
     async def _delete_hook(self, hook: Hook) -> None:
@@ -143,7 +141,10 @@ class AddOnObjects:
 
         async def obstacle() -> str | None:
             found = await self.api.find_object(hook.id)
-            if found is None or _has_succeeded(found):  # a Job may ask to be deleted when it ends
+            if found is None:
+                text = f"changing the add-on {self.name}: the delete hook {hook.id} was deleted before its result was known"
+                raise TransientError(text, reason=Reason.ADD_ON_FAILED, remedy=remedy)
+            if _has_succeeded(found):
                 return None
             if _has_failed(found):
                 text = await self._with_pod_problem(found, f"the delete hook {hook.id} has failed")
@@ -169,15 +170,22 @@ class AddOnObjects:
         return obstacle
 
 
-def _stage(found: Object) -> int:
-    """Return the stage of a deletion in which this object goes."""
-    key = ObjectId.of(found)
-    if key.is_custom:
-        return _CUSTOM
-    if key.kind in (*WEBHOOKS, "APIService"):
-        return _SERVED_BY_PODS
-    has_pods = key.group_kind in WORKLOADS or key.kind in ("ReplicaSet", "CronJob", "Job", "Pod")
-    return _WORKLOAD if has_pods else _OTHER
+async def _passing_obstacle(write: Awaitable[object]) -> str | None:
+    """Carry out a write. Return the error's message if another attempt may succeed."""
+    try:
+        await write
+    except TransientError as error:
+        if error.reason is not Reason.ADD_ON_FAILED:
+            raise
+        return error.message
+    return None
+
+
+def _lasting(manifest: Object) -> Object:
+    """Return the manifest of a hook without the time after which Kubernetes deletes a Job, and its result with it."""
+    if field_at(manifest, "spec", _EXPIRY) is None:
+        return manifest
+    return {**manifest, "spec": {name: value for name, value in manifest["spec"].items() if name != _EXPIRY}}
 
 
 def _has_succeeded(found: Object) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import shlex
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from sealcluster.api.conditions import Reason
@@ -37,6 +38,7 @@ class Surveyor:
     name: str
     host: str
     """The host that runs Helm and Kustomize. It is empty if neither is needed."""
+    _is_exact: bool = True
 
     async def change(self) -> tuple[Change, list[TerminalError]]:
         """Return the change that the spec asks for, and the reasons why it must not begin."""
@@ -44,8 +46,10 @@ class Surveyor:
         entry = self.view.spec.image(self.name)
         assert entry is not None
         inventories = inventories_in(await api.list_objects("v1", "ConfigMap", inventory_id(self.name).namespace))
+        if entry.is_removed and self.name not in inventories:
+            inventories[self.name] = await self._presumed_inventory()
         releases = await read_releases(api, inventories.get(self.name, Inventory()).releases)
-        survey = Survey(self.name, inventories, releases)
+        survey = Survey(self.name, inventories, releases, is_removal=entry.is_removed)
         if not entry.is_removed:
             survey = await self._with_wanted(survey, wanted_add_on(self.view, self.name))
         change = await self.change_after(survey)
@@ -72,6 +76,15 @@ class Surveyor:
             survey = replace(survey, dependents=await api.dependents())
         return compute_change(self.view.spec, entry, survey)
 
+    async def _presumed_inventory(self) -> Inventory:
+        """Return what the add-on's image names, in place of an inventory that somebody has deleted."""
+        add_on = wanted_add_on(self.view, self.name)
+        if self.view.leader is not None:
+            self.host = self.view.leader.name
+        manifests = await asyncio.to_thread(objects_in, await self._manifest_texts(add_on))
+        releases = frozenset(chart.id for chart in add_on.charts)
+        return Inventory("", frozenset(map(ObjectId.of, manifests)), releases, describes_releases=True)
+
     async def _with_wanted(self, survey: Survey, add_on: AddOn) -> Survey:
         """Return the survey with the add-on's manifests and rendered charts."""
         manifests = await asyncio.to_thread(objects_in, await self._manifest_texts(add_on))
@@ -85,7 +98,14 @@ class Surveyor:
             charts[chart.id] = rendering
         foreign = (chart for chart in add_on.charts if releases[chart.id].exists and releases[chart.id].deployed_for != self.name)
         values = {chart.id: chart_values(add_on, chart) for chart in foreign}
-        return replace(survey, releases=releases, manifests={ObjectId.of(each): each for each in manifests}, charts=charts, values=values)
+        return replace(
+            survey,
+            releases=releases,
+            manifests={ObjectId.of(each): each for each in manifests},
+            charts=charts,
+            values=values,
+            is_exact=self._is_exact,
+        )
 
     async def _manifest_texts(self, add_on: AddOn) -> dict[str, str]:
         """Return the add-on's manifests, by path."""
@@ -106,7 +126,7 @@ class Surveyor:
         served = await self.executor.workload.api_versions()
 
         def new_apis(paths: Iterable[str]) -> frozenset[str]:
-            return (coming_apis | defined_apis(each for path in paths for each in bundled[path])) - served
+            return (coming_apis | defined_apis(each for path in paths for each in bundled.get(path, ()))) - served
 
         async def render(new: frozenset[str]) -> tuple[list[str], str]:
             return split_definitions(await self._template(add_on, chart, release, served, new), texts)
@@ -122,7 +142,8 @@ class Surveyor:
             enabled, rest = await render(assumed)
         if new_apis(enabled) != assumed:
             enabled, rest = await render(new_apis(enabled))
-        return await asyncio.to_thread(read_rendering, rest, chart.namespace, [each for path in enabled for each in bundled[path]])
+        definitions = [each for path in enabled for each in bundled.get(path) or objects_in({path: texts[path]})]
+        return await asyncio.to_thread(read_rendering, rest, chart.namespace, definitions)
 
     async def _template(self, add_on: AddOn, chart: Chart, release: Release, served: frozenset[str], new: frozenset[str]) -> str:
         """Return the output of `helm template` for a cluster that serves these APIs, and will serve the `new` ones."""
@@ -141,6 +162,7 @@ class Surveyor:
             looks_up_new_api = any(f"unable to get apiresource from unstructured: {name}," in error.output for name in new)
             if not is_before_3_13 and not looks_up_new_api:
                 raise
+        self._is_exact = False
         # This run looks nothing up. It is that of an installation, because many charts refuse an upgrade without `lookup`.
         return await self._render(add_on, [*command, *told])
 
@@ -187,4 +209,9 @@ def _part(add_on: AddOn, name: str) -> str:
 
 
 def _objects_by_file(texts: Mapping[str, str]) -> dict[str, list[Object]]:
-    return {path: objects_in({path: text}) for path, text in texts.items()}
+    """Return the objects of each readable file. Another one is an error only if its subchart turns out to be enabled."""
+    found = {}
+    for path, text in texts.items():
+        with suppress(TerminalError):
+            found[path] = objects_in({path: text})
+    return found

@@ -16,7 +16,7 @@ from sealcluster.core import helm, paths
 from sealcluster.core.add_ons import ADD_ON, SHIELDED, Chart, Inventory, holds_data, inventory_id, source_of
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed
-from sealcluster.core.objects import DEFINITION, Object, ObjectId, ObjectSet, annotation, condition, reason_not_ready, uid_of
+from sealcluster.core.objects import CLAIM, DEFINITION, Object, ObjectId, annotation, condition, reason_not_ready, uid_of
 from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
@@ -24,8 +24,10 @@ from sealcluster.phases.steps.add_on_objects import AddOnObjects
 from sealcluster.phases.steps.add_on_survey import Surveyor, read_objects, read_releases
 from sealcluster.render.helm import failure_in
 from sealcluster.render.manifests import WEBHOOKS, stages
-from sealcluster.rules.add_ons.change import Change
-from sealcluster.rules.add_ons.consent import refusals, remark
+from sealcluster.rules.add_ons.around_helm import corrections, endangered_by_helm, with_versions_in_use
+from sealcluster.rules.add_ons.change import Change, is_listed_by_owner
+from sealcluster.rules.add_ons.consent import former_installations, refusals
+from sealcluster.rules.add_ons.deletion import Stage
 from sealcluster.rules.add_ons.inputs import AddOn
 from sealcluster.rules.add_ons.order import lacks_pod_network
 from sealcluster.rules.add_ons.survey import Survey
@@ -72,25 +74,27 @@ class AddOnChange:
         await self._install(change, add_on)
 
         releases = await read_releases(self._objects.api, during.releases)
-        if change.deletion.roots or survey.ending_releases:
+        objects = frozenset(change.applied).union(*(releases[key].deployed for key in survey.charts))
+        if change.deletion.roots or survey.ending_releases or not objects.issuperset(survey.templated):
             await self._prune(await self._rest_of(change, during, releases), during)
-        objects = frozenset(change.applied).union(*(releases[key].deployed_objects for key in survey.charts))
         after = Inventory(
             add_on.digest,
             objects,
             frozenset(survey.charts),
             describes_releases=True,
             source=source_of(change.entry.ref),
-            remark=remark(self._view, change),
-            could_take_more=bool(change.left) and change.entry.take_over is not TakeOver.ALL,
+            shared=frozenset(change.left),
+            hooks=frozenset(hook.id for chart in survey.charts.values() for hook in chart.hooks),
+            beside=tuple(former_installations(self._view, change)),
+            took_all=change.entry.take_over is TakeOver.ALL,
         )
         await self._store(after)
 
     async def remove(self, change: Change) -> None:
         """Delete what the change deletes, and then the inventory."""
+        await self._prune(change, await self._begin(change))
         stored = await self._objects.api.find_object(inventory_id(self._name))
         if stored is not None:
-            await self._prune(change, await self._begin(change))
             await self._objects.api.delete_object(inventory_id(self._name), uid_of(stored))
 
     async def _begin(self, change: Change) -> Inventory:
@@ -115,19 +119,18 @@ class AddOnChange:
     async def _take_over(self, change: Change) -> None:
         """Give the existing objects the marks of their new owner. Helm refuses an object without those of its release."""
         survey = change.survey
-        api = self._objects.api
         # If the entry of a former owner comes back, it must not count as applied.
-        for name in sorted({each.owner.entry for each in change.takeovers} & survey.inventories.keys()):
-            await api.apply_object(replace(survey.inventories[name], digest="").config_map(name))
+        for name in sorted({each.owner.entry for each in change.takeovers if is_listed_by_owner(survey, each)}):
+            await self._objects.api.apply_object(replace(survey.inventories[name], digest="").config_map(name))
         for key, found in survey.existing.items():
             release = survey.templated.get(key)
             if release is not None and helm.release_of(found) != release:
                 marks = {helm.RELEASE_NAMESPACE: release[0], helm.RELEASE_NAME: release[1], ADD_ON: None}
-                await api.mark_object(key, uid_of(found), marks, {helm.MANAGED_BY: "Helm"})
+                await self._objects.patch(found, {"metadata": {"annotations": marks, "labels": {helm.MANAGED_BY: "Helm"}}})
         for takeover in change.takeovers:
             if takeover.key in survey.wanted and takeover.key not in survey.templated:
                 marks = {helm.RELEASE_NAMESPACE: None, helm.RELEASE_NAME: None, ADD_ON: self._name}
-                await api.mark_object(takeover.key, uid_of(survey.existing[takeover.key]), marks, {})
+                await self._objects.annotate(survey.existing[takeover.key], marks)
 
     async def _install(self, change: Change, add_on: AddOn) -> None:
         """Apply definitions, charts, ordinary objects and custom resources, in this order.
@@ -136,39 +139,56 @@ class AddOnChange:
         """
         staged = stages(change.applied.values())
         bundled = [each for each in staged.ordinary if ObjectId.of(each) in change.survey.bundled]
-        await self._objects.apply_all([*staged.definitions, *bundled])
+        interim = [with_versions_in_use(change.survey, each) for each in staged.definitions]
+        await self._objects.apply_all([*interim, *bundled])
         await self._objects.wait_for_all(_of_kind(staged.definitions, DEFINITION), _reason_not_established)
         if add_on.charts:
-            shielded = await self._shield_from_helm(change)
-            await self._run_helm(change, add_on)
-            for key, uid in shielded.items():
-                policy = annotation(change.survey.wanted.get(key, {}), helm.POLICY) or None
-                await self._objects.api.mark_object(key, uid, {helm.POLICY: policy, SHIELDED: None}, {})
+            await self._install_charts(change, add_on)
+            await self._objects.apply_all([each for each in staged.definitions if each not in interim])
         await self._objects.apply_all([each for each in staged.ordinary if each not in bundled])
         # The add-on's own webhooks may have to admit its custom resources.
         if staged.custom and _of_kind(staged.ordinary, *WEBHOOKS):
             await self._objects.wait_for_all(_of_kind(staged.ordinary, "Deployment"), reason_not_ready)
         await self._objects.apply_all(staged.custom)
 
-    async def _shield_from_helm(self, change: Change) -> dict[ObjectId, str]:
-        """Keep Helm from deleting what has to stay or owns such a thing. Return the UIDs of those that need it only now.
+    async def _install_charts(self, change: Change, add_on: AddOn) -> None:
+        """Run Helm, with what it must not delete out of its reach, and with the patches that it would miss."""
+        survey = change.survey
+        shielded = await self._shield_from_helm(change)
+        # A hook may wait for the corrected object, but the webhook that admits it may need this run of Helm.
+        postponed = {}
+        for key, patch in corrections(survey).items():
+            obstacle = await self._objects.try_to_patch(survey.existing[key], patch)
+            if obstacle is not None:
+                postponed[key] = patch
+        await self._run_helm(change, add_on)
+        for key, patch in postponed.items():
+            await self._objects.patch(survey.existing[key], patch)
+        for key, found in shielded.items():
+            policy = annotation(survey.wanted.get(key, {}), helm.POLICY) or None
+            await self._objects.annotate(found, {helm.POLICY: policy, SHIELDED: None})
+
+    async def _shield_from_helm(self, change: Change) -> dict[ObjectId, Object]:
+        """Keep Helm from deleting what has to stay or owns such a thing. Return the objects that need it only now.
 
         Helm deletes whatever a new revision lacks, whoever has it now. Only the policy on the object itself stops it.
         """
         survey = change.survey
-        may_go = set(map(uid_of, change.deletion.roots)) - change.deletion.orphaning
+        api = self._objects.api
+        released = [release for release in survey.charts if survey.releases[release].objects]
+        claims = await api.list_objects("v1", CLAIM) if released else []
         temporary = {}
-        for release, chart in survey.charts.items():
-            staying = ObjectSet(chart.objects)
+        for release in released:
             # They are read again, because applying a definition withdraws a policy that an earlier release has applied.
-            for key, found in (await read_objects(self._objects.api, survey.releases[release].objects)).items():
+            present = await read_objects(api, survey.releases[release].objects)
+            endangered = endangered_by_helm(change, release, present, claims)
+            for key, found in present.items():
                 is_kept = annotation(found, helm.POLICY) == helm.KEEP
-                is_endangered = found not in staying and uid_of(found) not in may_go
                 if not is_kept and holds_data(key):
-                    await self._objects.api.mark_object(key, uid_of(found), {helm.POLICY: helm.KEEP}, {})
-                elif annotation(found, SHIELDED) or (is_endangered and not is_kept):
-                    await self._objects.api.mark_object(key, uid_of(found), {helm.POLICY: helm.KEEP, SHIELDED: "true"}, {})
-                    temporary[key] = uid_of(found)
+                    await self._objects.annotate(found, {helm.POLICY: helm.KEEP})
+                elif annotation(found, SHIELDED) or (key in endangered and not is_kept):
+                    await self._objects.annotate(found, {helm.POLICY: helm.KEEP, SHIELDED: "true"})
+                    temporary[key] = found
         return temporary
 
     async def _run_helm(self, change: Change, add_on: AddOn) -> None:
@@ -201,13 +221,12 @@ class AddOnChange:
     async def _rest_of(self, change: Change, during: Inventory, releases: Mapping[helm.ReleaseId, helm.Release]) -> Change:
         """Compute the change again after its installation, which may have taken long. What Helm has deployed stays."""
         survey = change.survey
-        charts = {key: helm.Rendering({each: {"kind": each.kind} for each in releases[key].deployed_objects}) for key in survey.charts}
-        inventories = {**survey.inventories, self._name: during}
-        return await self._recompute(replace(survey, inventories=inventories, releases=releases, manifests=change.applied, charts=charts))
+        charts = {key: helm.Rendering(releases[key].deployed) for key in survey.charts}
+        return await self._recompute(replace(survey, releases=releases, manifests=change.applied, charts=charts), during)
 
-    async def _recompute(self, survey: Survey) -> Change:
+    async def _recompute(self, survey: Survey, inventory: Inventory) -> Change:
         """Return the change for the objects as they are now. Raises TerminalError if it must not go on."""
-        change = await self._surveyor.change_after(survey)
+        change = await self._surveyor.change_after(replace(survey, inventories={**survey.inventories, self._name: inventory}))
         for error in refusals(self._view, change, ()):
             raise error
         return change
@@ -222,12 +241,15 @@ class AddOnChange:
         run = records[-1].uid if records else ""
         if before := helm.hooks_at(hooks, helm.PRE_DELETE):
             inventory = await self._run_hooks_once(before, f"{helm.PRE_DELETE} {run}", inventory)
-            change = await self._recompute(replace(survey, inventories={**survey.inventories, self._name: inventory}))
-        if orphaned := {uid_of(each): ObjectId.of(each) for each in change.deletion.orphaned}:
-            # Once their owner is gone, nothing else tells that they were the add-on's.
-            inventory = replace(inventory, doomed={**inventory.doomed, **orphaned})
-            await self._store(inventory)
-        await self._objects.delete(change.deletion)
+            change = await self._recompute(survey, inventory)
+        for stage in Stage:
+            if stage in map(Stage.of, change.deletion.owners_of_spared):
+                # Once their owner is gone, nothing else tells that its dependents were the add-on's. It may have new ones.
+                change = await self._recompute(survey, inventory)
+                doomed = (*change.deletion.owners_of_spared, *change.deletion.orphaned)
+                inventory = replace(inventory, doomed={**inventory.doomed, **{uid_of(each): ObjectId.of(each) for each in doomed}})
+                await self._store(inventory)
+            await self._objects.delete(change.deletion, stage)
         if after := helm.hooks_at(hooks, helm.POST_DELETE):
             await self._run_hooks_once(after, f"{helm.POST_DELETE} {run}", inventory)
         for revision in records:

@@ -11,12 +11,24 @@ from typing import Any
 
 from sealcluster.api import ApplicationMode, ClusterImage, DeleteHooks, SealClusterSpec, TakeOver
 from sealcluster.core.add_ons import SHIELDED, holds_data
-from sealcluster.core.helm import BEFORE_CREATION, HOOK, KEEP, POLICY, ReleaseId
-from sealcluster.core.objects import CLAIM, DEFINITION, Object, ObjectId, ObjectSet, annotation, printable, tracking_tool, uid_of
+from sealcluster.core.helm import BEFORE_CREATION, KEEP, POLICY, Hook, ReleaseId
+from sealcluster.core.objects import (
+    CLAIM,
+    DEFINITION,
+    UNSEEN,
+    Object,
+    ObjectId,
+    ObjectSet,
+    annotation,
+    owner_references,
+    printable,
+    uid_of,
+)
 from sealcluster.rules.add_ons.deletion import (
     Deletion,
-    claims_beside,
+    claims_at_risk,
     claims_lost_by_scaling,
+    claims_of,
     controller_finalizers,
     deletes_claims_when_scaled,
     plan_deletion,
@@ -71,39 +83,43 @@ class Change:
 
 def compute_change(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -> Change:
     """Return the change that brings the cluster from what the survey has found to what it wants."""
-    if not entry.is_removed and (tracked := _tracked(survey)):
+    if not entry.is_removed and (tracked := survey.tracked((*survey.former, *survey.manifests))):
         return Change(entry, survey, tracked)
     takeovers, left = _takeovers(spec, entry, survey)
-    taken_releases = (survey.owner_of_release(key) for key in survey.charts)
+    taken_releases = (survey.owner_of_release(key) for key in (*survey.charts, *survey.ending_releases))
     owners = {survey.itself, *taken_releases}
     wanted = ObjectSet(survey.wanted)
 
     def must_stay(dependent: Object) -> bool:
         # An operator may copy the annotations of our object to those that it makes, so only another mark counts.
-        return dependent in wanted or survey.owner(dependent) not in (*owners, Owner())
+        return dependent in wanted or _is_to_be_kept(dependent) or survey.owner(dependent) not in (*owners, Owner())
 
     unwanted = [found for key, found in _unwanted(survey).items() if survey.owner(found, key) in owners]
-    begun = [found for found in survey.existing.values() if uid_of(found) in survey.inventory.doomed and not must_stay(found)]
+    begun = [found for found in _begun(survey) if not must_stay(found)]
     roots = [found for found in unwanted if not _is_protected(found)]
     deletion = plan_deletion([*roots, *begun], survey.dependents, must_stay)
     kept = {ObjectId.of(found) for found in (*filter(_is_protected, unwanted), *deletion.spared)}
+    for found in deletion.roots:
+        kept.update(ObjectId.of(claim) for _, claim in claims_of(found, survey.dependents))
     created = tuple(sorted(survey.wanted.keys() - survey.existing.keys()))
 
-    replaced = plan_deletion(_replaced_by_hooks(entry, survey), survey.dependents, must_stay)
-    losses = dict(_losses(survey, deletion, replaced))
-    losses |= dict(_moved_releases(survey)) or dict(_moved_objects(unwanted, created))
+    replaced = plan_deletion([survey.existing[hook.id] for hook in _replacing_hooks(entry, survey)], survey.dependents, must_stay)
+    losses = dict(_losses(survey, deletion, replaced)) | dict(_unforeseeable(survey, deletion))
+    losses |= dict(_moved_releases(survey)) or dict(_moved_objects(survey, unwanted, deletion, created))
     return Change(entry, survey, frozenset(), created, takeovers, left, deletion, tuple(sorted(kept)), losses)
 
 
 def needs_dependents(entry: ClusterImage, survey: Survey) -> bool:
     """Return True if the change may delete something, so that `Survey.dependents` has to be read."""
-    return bool(_unwanted(survey) or survey.inventory.doomed or _replaced_by_hooks(entry, survey) or _scaled_sets(survey))
+    return bool(_unwanted(survey) or survey.inventory.doomed or _replacing_hooks(entry, survey) or _scaled_sets(survey))
 
 
-def _tracked(survey: Survey) -> frozenset[ObjectId]:
-    """Return the objects that show that Argo CD or Flux has taken the add-on over. Shared ones show nothing."""
-    own = (key for key in (*survey.former, *survey.manifests) if key in survey.existing and not holds_data(key))
-    return frozenset(key for key in own if tracking_tool(survey.existing[key]))
+def _begun(survey: Survey) -> list[Object]:
+    """Return the orphans that an interrupted deletion has left; none if that edit was undone, so that their owner returns."""
+    doomed = survey.inventory.doomed
+    if any(map(ObjectSet(survey.wanted).names, doomed.values())):
+        return []
+    return [found for found in survey.existing.values() if uid_of(found) in doomed and not owner_references(found)]
 
 
 def _unwanted(survey: Survey) -> dict[ObjectId, Object]:
@@ -112,10 +128,13 @@ def _unwanted(survey: Survey) -> dict[ObjectId, Object]:
     return {key: found for key, found in survey.existing.items() if key in survey.former and found not in wanted}
 
 
+def _is_to_be_kept(found: Object) -> bool:
+    """Return True if the object's chart or a person has asked to keep it."""
+    return annotation(found, POLICY) == KEEP and not annotation(found, SHIELDED)
+
+
 def _is_protected(found: Object) -> bool:
-    """Return True if the object holds data, or its chart or a person has asked to keep it."""
-    is_to_be_kept = annotation(found, POLICY) == KEEP and not annotation(found, SHIELDED)
-    return is_to_be_kept or holds_data(ObjectId.of(found))
+    return _is_to_be_kept(found) or holds_data(ObjectId.of(found))
 
 
 # --- owners ----------------------------------------------------------------------------------------------------------
@@ -128,7 +147,7 @@ def _takeovers(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -> tu
     left = {}
     for candidate in candidates:
         needs = TakeOver.OBJECTS if candidate.owner in giving_up else candidate.needs
-        takeover = replace(candidate, needs=None if _still_manages(spec, candidate.owner) else needs)
+        takeover = replace(candidate, needs=None if _still_manages(spec, survey, candidate) else needs)
         is_optional = candidate.needs is TakeOver.ALL and candidate.key not in survey.templated
         is_taken = takeover.is_allowed(entry) or takeover.needs is TakeOver.OBJECTS
         if takeover.key is not None and is_optional and not is_taken:
@@ -138,19 +157,28 @@ def _takeovers(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -> tu
     return tuple(takeovers), left
 
 
-def _still_manages(spec: SealClusterSpec, owner: Owner) -> bool:
-    """Return True if the owner would take its object back."""
-    entry = spec.image(owner.entry)
-    is_managed_entry = entry is not None and entry.mode in (None, ApplicationMode.MANAGE)
-    return is_managed_entry or bool(owner.tool)
+def _still_manages(spec: SealClusterSpec, survey: Survey, takeover: Takeover) -> bool:
+    """Return True if the owner would take its object back. An entry has no more use for one that it has only kept."""
+    entry = spec.image(takeover.owner.entry)
+    if entry is None or entry.mode not in (None, ApplicationMode.MANAGE):
+        return bool(takeover.owner.tool)
+    return is_listed_by_owner(survey, takeover) or entry.name not in survey.inventories
+
+
+def is_listed_by_owner(survey: Survey, takeover: Takeover) -> bool:
+    """Return True if the object or the release is in the inventory of the entry from which it is taken."""
+    inventory = survey.inventories.get(takeover.owner.entry)
+    if inventory is None:
+        return False
+    return takeover.key is None or survey.existing[takeover.key] in ObjectSet(inventory.objects | inventory.hooks)
 
 
 def _foreign_releases(survey: Survey) -> Iterator[Takeover]:
-    """Yield the wanted releases that have another owner."""
-    for key in survey.charts:
+    """Yield the releases that are to be changed or uninstalled, and that have another owner."""
+    for key in (*survey.charts, *survey.ending_releases):
         owner = survey.owner_of_release(key)
         if owner != survey.itself:
-            yield Takeover(release_text(key), owner, TakeOver.OBJECTS, resets=_reset_values(survey, key))
+            yield Takeover(release_text(key), owner, TakeOver.OBJECTS, resets=_reset_values(survey, key) if key in survey.charts else ())
 
 
 def _reset_values(survey: Survey, key: ReleaseId) -> tuple[str, ...]:
@@ -170,17 +198,22 @@ def _foreign_objects(entry: ClusterImage, survey: Survey) -> Iterator[Takeover]:
         owner = survey.owner(found, key)
         # Argo CD often tracks the namespace or a definition of a release that it has nothing to do with otherwise.
         is_in_own_release = key in survey.templated and holds_data(key) and survey.itself in survey.marked_owners(found)
-        comes_with_namespace = (key.kind, key.name, owner) == ("ServiceAccount", "default", Owner())
+        comes_with_namespace = owner == Owner() and _is_bare_default_account(found)
         if owner == survey.itself or is_in_own_release or comes_with_namespace:
             continue
         is_shared = key.kind in _SHARED_KINDS or key in survey.bundled
         needs = TakeOver.ALL if is_shared else TakeOver.OBJECTS
         yield Takeover(str(ObjectId.of(found)), owner, needs, key, _reset_fields(found, manifest))
-    for found in _replaced_by_hooks(entry, survey):
-        owner = survey.owner(found)
-        is_from_earlier_run = owner == Owner() and bool(annotation(found, HOOK))
-        if owner != survey.itself and not is_from_earlier_run:
-            yield Takeover(f"{ObjectId.of(found)} (a hook replaces it)", owner, TakeOver.OBJECTS, ObjectId.of(found))
+    for hook in _replacing_hooks(entry, survey):
+        owner = survey.owner_of_hook(hook)
+        if owner != survey.itself:
+            yield Takeover(f"{hook.id} (a hook replaces it)", owner, TakeOver.OBJECTS, hook.id)
+
+
+def _is_bare_default_account(found: Object) -> bool:
+    """Return True for the account that comes with each namespace, as long as nobody has set anything in it."""
+    is_default = (found["kind"], found["metadata"]["name"]) == ("ServiceAccount", "default")
+    return is_default and found.keys() <= {"apiVersion", "kind", "metadata"} and not found["metadata"].get("annotations")
 
 
 def _reset_fields(found: Object, manifest: Object) -> tuple[str, ...]:
@@ -200,17 +233,21 @@ def _leaves(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, 
 
 
 # --- data that cannot be kept ----------------------------------------------------------------------------------------
-def _replaced_by_hooks(entry: ClusterImage, survey: Survey) -> list[Object]:
-    """Return the existing objects that are deleted because a hook has their name."""
+def _replacing_hooks(entry: ClusterImage, survey: Survey) -> list[Hook]:
+    """Return the hooks for which an existing object of their name is deleted."""
     hooks = [hook for hook in survey.helm_hooks if hook.is_deleted(BEFORE_CREATION)]
     if entry.delete_hooks is DeleteHooks.RUN:
         hooks += [hook for hook in survey.delete_hooks if not holds_data(hook.id)]
-    return [survey.existing[hook.id] for hook in hooks if hook.id in survey.existing]
+    return [hook for hook in hooks if hook.id in survey.existing]
 
 
 def _scaled_sets(survey: Survey) -> list[ObjectId]:
     """Return the existing StatefulSets that lose claims if they get fewer pods."""
-    return [key for key, manifest in survey.wanted.items() if key in survey.existing and deletes_claims_when_scaled(manifest)]
+    return [
+        key
+        for key, manifest in survey.wanted.items()
+        if key in survey.existing and deletes_claims_when_scaled(manifest, survey.existing[key])
+    ]
 
 
 def _losses(survey: Survey, deletion: Deletion, replaced: Deletion) -> Iterator[tuple[str, str]]:
@@ -224,7 +261,7 @@ def _losses(survey: Survey, deletion: Deletion, replaced: Deletion) -> Iterator[
     for found in (*deletion.roots, *deletion.collected):
         if finalizers := controller_finalizers(found):
             cause = f"the finalizer {printable(finalizers[0])} of {ObjectId.of(found)}"
-            for claim in claims_beside(found, survey.dependents):
+            for claim in claims_at_risk(found, survey.dependents):
                 yield uid_of(claim), f"{ObjectId.of(claim)} may be deleted by {cause}"
 
 
@@ -238,10 +275,25 @@ def _moved_releases(survey: Survey) -> Iterator[tuple[str, str]]:
             yield release.revisions[-1].uid, text
 
 
-def _moved_objects(unwanted: list[Object], created: tuple[ObjectId, ...]) -> Iterator[tuple[str, str]]:
-    """Yield a loss for each object with state that gives way to a namesake in another namespace."""
-    namesakes = {(key.group_kind, key.name): key for key in created if key.kind in _STATEFUL_KINDS or key.is_custom}
+def _moved_objects(survey: Survey, unwanted: list[Object], deletion: Deletion, created: tuple[ObjectId, ...]) -> Iterator[tuple[str, str]]:
+    """Yield a loss for each object with state that gives way to a namesake in another namespace.
+
+    If it is or has a claim, any new object of its kind counts, because it may only have another name.
+    """
     for found in unwanted:
         key = ObjectId.of(found)
-        if new := namesakes.get((key.group_kind, key.name)):
+        if key.kind not in _STATEFUL_KINDS and not key.is_custom:
+            continue
+        has_claims = key.kind == CLAIM or uid_of(found) in deletion.orphaning or any(claims_of(found, survey.dependents))
+        successors = (new for new in created if new.group_kind == key.group_kind and (has_claims or new.name == key.name))
+        if new := next(successors, None):
             yield uid_of(found), f"{key} gives way to {new}, which starts without its data"
+
+
+def _unforeseeable(survey: Survey, deletion: Deletion) -> Iterator[tuple[str, str]]:
+    """Yield a loss for the data of each owner that cannot be read, if a deleted object could own that in turn."""
+    namespaces = {ObjectId.of(found).namespace for found in deletion.roots}
+    for owner in survey.dependents:
+        if owner.get(UNSEEN) and not namespaces.isdisjoint(("", ObjectId.of(owner).namespace)):
+            for found in plan_deletion([owner], survey.dependents, lambda _: False).spared:
+                yield uid_of(found), f"{ObjectId.of(found)} may be deleted with {ObjectId.of(owner)}, whose API does not answer"

@@ -9,7 +9,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX, source_of
 from sealcluster.core.digest import digest_items
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.objects import DEFINITION, Object, ObjectId, annotation, short_list, uid_of
+from sealcluster.core.objects import Object, ObjectId, annotation, short_list, uid_of
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.change import Change, Takeover
 from sealcluster.rules.add_ons.survey import release_text
@@ -40,15 +40,7 @@ def describe(view: ClusterView, change: Change) -> Iterator[str]:
         yield f"deletes {_objects(routine)} with their workloads and Services: pods, revisions and endpoints"
     yield from (f"keeps {key}" for key in change.kept)
     yield from (f"loses data: {text}" for text in change.losses.values())
-    yield from _second_installations(view, change)
-
-
-def remark(view: ClusterView, change: Change) -> str:
-    """Return what the add-on's status should say from this change until the next one; empty if nothing."""
-    remarks = list(_second_installations(view, change))
-    if definitions := [key.name for key in change.left if key.kind == DEFINITION]:
-        remarks.append(f"these definitions are not its own, and are not upgraded: {short_list(definitions)}")
-    return "; ".join(remarks)
+    yield from map(second_installation, former_installations(view, change))
 
 
 def refusals(view: ClusterView, change: Change, storage_classes: Iterable[Object]) -> list[TerminalError]:
@@ -73,6 +65,8 @@ def _refuse_takeovers(view: ClusterView, change: Change) -> TerminalError | None
     if managed := [each for each in refused if each.needs is None]:
         refused = managed
         remedy = f"an object has one owner: leave it out of {name}, or take it away from {managed[0].owner} first"
+    elif change.entry.is_removed:
+        remedy = f"to leave it, delete the entry; to remove it all the same, set {_path(view, change)}.takeOver to {TakeOver.OBJECTS}"
     else:
         value = TakeOver.ALL if any(each.needs is TakeOver.ALL for each in refused) else TakeOver.OBJECTS
         remedy = f"undo the edit, or see with `sealcluster plan` what a takeover resets, and set {_path(view, change)}.takeOver to {value}"
@@ -129,14 +123,19 @@ def _refuse_second_default_class(change: Change, storage_classes: Iterable[Objec
     )
 
 
-def _second_installations(view: ClusterView, change: Change) -> Iterator[str]:
-    """Yield a sentence for each installation of the same image whose entry is gone, as after a new name."""
+def second_installation(former: str) -> str:
+    """Return the sentence for an add-on that runs beside the installation of this former entry."""
+    return f"it is a second installation with volumes of its own, beside that of the deleted entry {former}"
+
+
+def former_installations(view: ClusterView, change: Change) -> Iterator[str]:
+    """Yield the name of each installation of the same image whose entry is gone, as after a new name."""
     if change.entry.is_removed or change.takeovers:
         return
     for name, inventory in change.survey.inventories.items():
         is_abandoned = bool(inventory.digest) and view.spec.image(name) is None
         if is_abandoned and inventory.source == source_of(change.entry.ref):
-            yield f"it is a second installation with volumes of its own, beside that of the deleted entry {name}"
+            yield name
 
 
 def _with_owner(takeover: Takeover) -> str:

@@ -4,12 +4,37 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from enum import Enum, auto
 
 from sealcluster.core.add_ons import holds_data
-from sealcluster.core.objects import CLAIM, Object, ObjectId, field_at, owner_references, uid_of
+from sealcluster.core.objects import CLAIM, WORKLOADS, Object, ObjectId, field_at, owner_references, uid_of
+from sealcluster.render.manifests import WEBHOOKS
 from sealcluster.rules.add_ons.survey import OUR_MANAGERS
+
+
+class Stage(Enum):
+    """The stages of a deletion, in their order."""
+
+    CUSTOM = auto()
+    """Custom resources, whose controllers have to run until they are gone."""
+    SERVED_BY_PODS = auto()
+    """Webhooks and APIServices, which would refuse requests without their pods."""
+    WORKLOAD = auto()
+    OTHER = auto()
+    """What pods may need until they have ended."""
+
+    @classmethod
+    def of(cls, found: Object) -> Stage:
+        """Return the stage in which this object goes."""
+        key = ObjectId.of(found)
+        if key.is_custom:
+            return cls.CUSTOM
+        if key.kind in (*WEBHOOKS, "APIService"):
+            return cls.SERVED_BY_PODS
+        has_pods = key.group_kind in WORKLOADS or key.kind in ("ReplicaSet", "CronJob", "Job", "Pod")
+        return cls.WORKLOAD if has_pods else cls.OTHER
 
 
 @dataclass(frozen=True)
@@ -26,6 +51,11 @@ class Deletion:
 
     Taking the reference off a claim would not do: its controller puts it back as long as the owner exists.
     """
+
+    @property
+    def owners_of_spared(self) -> list[Object]:
+        """The objects in `orphaning`."""
+        return [each for each in (*self.roots, *self.collected) if uid_of(each) in self.orphaning]
 
     @property
     def orphaned(self) -> list[Object]:
@@ -71,10 +101,10 @@ def has_lasting_data(found: Object) -> bool:
     return holds_data(ObjectId.of(found)) and not is_ephemeral
 
 
-def deletes_claims_when_scaled(manifest: Object) -> bool:
-    """Return True for a StatefulSet whose controller deletes the claims of the pods that it no longer has."""
-    policy = field_at(manifest, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
-    return bool(manifest["kind"] == "StatefulSet" and policy == "Delete")
+def deletes_claims_when_scaled(manifest: Object, found: Object) -> bool:
+    """Return True for a StatefulSet whose controller will delete the claims of the pods that it no longer has."""
+    wanted, present = (field_at(each, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") for each in (manifest, found))
+    return bool(manifest["kind"] == "StatefulSet" and "Delete" in (wanted, present))
 
 
 def claims_lost_by_scaling(manifest: Object, found: Object, dependents: Sequence[Object]) -> list[Object]:
@@ -84,19 +114,22 @@ def claims_lost_by_scaling(manifest: Object, found: Object, dependents: Sequence
     if not isinstance(replicas, int):
         replicas = 1 if _we_set_replicas(found) else len(present)
     staying = _ordinals(manifest, replicas)
+    return [claim for ordinal, claim in claims_of(found, dependents) if ordinal in present and ordinal not in staying]
+
+
+def claims_of(found: Object, dependents: Sequence[Object]) -> Iterator[tuple[int, Object]]:
+    """Yield each claim that was made for a pod of this StatefulSet, after that pod's ordinal; nothing for other kinds."""
+    if found["kind"] != "StatefulSet":
+        return
     templates = "|".join(re.escape(each["metadata"]["name"]) for each in found["spec"].get("volumeClaimTemplates") or ())
     pattern = re.compile(rf"(?:{templates})-{re.escape(found['metadata']['name'])}-([0-9]+)")
-    lost = []
-    for claim in claims_beside(found, dependents):
-        named = pattern.fullmatch(claim["metadata"]["name"])
-        if named and int(named[1]) in present and int(named[1]) not in staying:
-            lost.append(claim)
-    return lost
+    for claim in claims_in(ObjectId.of(found).namespace, dependents):
+        if named := pattern.fullmatch(claim["metadata"]["name"]):
+            yield int(named[1]), claim
 
 
-def claims_beside(found: Object, dependents: Sequence[Object]) -> list[Object]:
-    """Return the claims in the object's namespace, or all claims if it has none."""
-    namespace = ObjectId.of(found).namespace
+def claims_in(namespace: str, dependents: Sequence[Object]) -> list[Object]:
+    """Return the claims in this namespace, or all claims if it is empty."""
     claims = (each for each in dependents if each["kind"] == CLAIM and has_lasting_data(each))
     return [each for each in claims if namespace in ("", each["metadata"]["namespace"])]
 
@@ -106,6 +139,12 @@ def controller_finalizers(found: Object) -> list[str]:
     if not ObjectId.of(found).is_custom:
         return []
     return [name for name in found["metadata"].get("finalizers") or () if name not in ("orphan", "foregroundDeletion")]
+
+
+def claims_at_risk(found: Object, dependents: Sequence[Object]) -> list[Object]:
+    """Return the claims that the finalizers of this object may delete. Those of Argo CD and Flux reach into every namespace."""
+    reaches_everywhere = any("argocd.argoproj.io" in name or "fluxcd.io" in name for name in controller_finalizers(found))
+    return claims_in("" if reaches_everywhere else ObjectId.of(found).namespace, dependents)
 
 
 def _ordinals(stateful_set: Object, replicas: int) -> range:

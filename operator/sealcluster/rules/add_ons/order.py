@@ -16,7 +16,7 @@ from sealcluster.core.state import STARTED
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.add_ons.state import judge_add_on
+from sealcluster.rules.add_ons.state import current_facts, judge_add_on
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER
@@ -87,6 +87,9 @@ def wait_for_earlier_add_on(view: ClusterView, image: ImageInfo) -> Wait | None:
     if add_on_name(image.ref) or needed_for_network(view, image):
         return None
     for other in images_before(image, view.applications):
+        facts = current_facts(view, other.name)
+        if facts is not None and not facts.lacks_pods:  # its custom resources may be waiting for this very add-on
+            continue
         if is_add_on(view.spec, other) and judge_add_on(view, other).state is AddOnState.STARTING:
             return waits.for_time(f"the add-on {other.name} to start")
     return None

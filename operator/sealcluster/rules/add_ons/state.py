@@ -64,6 +64,13 @@ def is_left_alone(view: ClusterView, name: str) -> bool:
     return record is not None and record.rc == 0
 
 
+def has_returned(view: ClusterView, name: str) -> bool:
+    """Return True if a deleted entry is back with the mode InstallOnce, and has found its installation."""
+    record = view.state.guests.get(name)
+    is_observed = current_facts(view, name) is not None
+    return record is not None and bool(record.abandoned) and is_observed and is_left_alone(view, name)
+
+
 def judge_add_on(view: ClusterView, image: ImageInfo) -> Verdict:
     """Return the state of an add-on and its next step.
 

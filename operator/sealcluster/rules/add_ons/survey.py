@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
-from sealcluster.core.add_ons import ADD_ON, Inventory
-from sealcluster.core.helm import POST_DELETE, PRE_DELETE, Hook, Release, ReleaseId, Rendering, hooks_at, release_of
-from sealcluster.core.objects import Object, ObjectId, annotation, printable, tracking_tool
+from sealcluster.core.add_ons import ADD_ON, Inventory, holds_data
+from sealcluster.core.helm import HOOK, POST_DELETE, PRE_DELETE, Hook, Release, ReleaseId, Rendering, hooks_at, release_of
+from sealcluster.core.objects import Object, ObjectId, annotation, field_at, printable, tracking_tool
 
 OUR_MANAGERS = ("sealcluster", "helm")
 """The field managers under which an add-on's objects are written."""
@@ -45,6 +45,9 @@ class Survey:
     """Those of all add-ons in the cluster, whether or not the spec still has their entries."""
     releases: Mapping[ReleaseId, Release]
     """The Helm releases that it has or wants."""
+    is_removal: bool = False
+    is_exact: bool = True
+    """False if Helm could not render a chart as it will in earnest."""
     manifests: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
     charts: Mapping[ReleaseId, Rendering] = field(default_factory=dict)
     values: Mapping[ReleaseId, Mapping[str, Any]] = field(default_factory=dict, repr=False)
@@ -91,9 +94,16 @@ class Survey:
 
     @cached_property
     def ending_releases(self) -> list[ReleaseId]:
-        """The add-on's own releases that it no longer wants."""
+        """The add-on's releases that it no longer wants. A removal is also about those that somebody has changed by hand."""
         unwanted = (key for key, release in self.releases.items() if release.revisions and key not in self.charts)
-        return sorted(key for key in unwanted if self.owner_of_release(key) == self.itself)
+        untracked = (key for key in unwanted if not self.tracked(self.releases[key].objects))
+        owners = {key: self.owner_of_release(key) for key in untracked}
+        return sorted(key for key, owner in owners.items() if owner == self.itself or (self.is_removal and not owner.entry))
+
+    def tracked(self, objects: Iterable[ObjectId]) -> frozenset[ObjectId]:
+        """Return those of the objects that show that Argo CD or Flux has taken over. Shared kinds show nothing."""
+        telling = (key for key in objects if key in self.existing and not holds_data(key))
+        return frozenset(key for key in telling if tracking_tool(self.existing[key]))
 
     @cached_property
     def helm_hooks(self) -> list[Hook]:
@@ -143,6 +153,21 @@ class Survey:
         if key in self.inventory.objects and not managers.isdisjoint(OUR_MANAGERS):
             return self.itself
         return Owner()
+
+    def owner_of_hook(self, hook: Hook) -> Owner:
+        """Return the owner of the existing object that has the name of this hook. Helm marks no hook, and leaves many behind."""
+        found = self.existing[hook.id]
+        owner = self.owner(found)
+        if owner != Owner() or not annotation(found, HOOK):
+            return owner
+        revisions = (revision for release in self.releases.values() for revision in release.revisions)
+        if any(each.id == hook.id for revision in revisions for each in revision.hooks):
+            return self.itself
+        for name, inventory in self.inventories.items():
+            if hook.id in inventory.hooks:
+                return Owner(entry=name)
+        instances = {field_at(each, "metadata", "labels", "app.kubernetes.io/instance") for each in (found, hook.manifest)}
+        return self.itself if len(instances) == 1 else owner
 
     def marked_owners(self, found: Object) -> list[Owner]:
         """Return the owners that the annotations of Helm and of SealCluster name."""

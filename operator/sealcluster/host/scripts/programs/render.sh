@@ -5,6 +5,8 @@
 check_owner
 work=$(mktemp -d "$R/run/sealcluster-render.XXXXXX") || exit 73
 trap 'rm -rf "$work"' EXIT
+# A lost connection sends a signal, after which dash would not run the trap above.
+trap 'exit 73' HUP PIPE TERM
 mkdir "$work/image" && cd "$work/image" || exit 73
 tar -x -i -o -m -f - || exit 73
 bypass_proxy "$R"

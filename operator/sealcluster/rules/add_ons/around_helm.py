@@ -1,0 +1,94 @@
+"""What has to be done around a run of Helm, so that it deletes no data and misses no change. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from sealcluster.core.helm import ReleaseId
+from sealcluster.core.objects import DEFINITION, Object, ObjectId, ObjectSet, field_at, owner_references, uid_of
+from sealcluster.render.manifests import defined_apis, merged
+from sealcluster.rules.add_ons.change import Change
+from sealcluster.rules.add_ons.survey import Survey
+
+
+def endangered_by_helm(change: Change, release: ReleaseId, present: Mapping[ObjectId, Object], claims: Iterable[Object]) -> set[ObjectId]:
+    """Return those of the release's `present` objects that Helm may delete, and that it must leave to us or to their owner.
+
+    A rendering can differ from the real run, for example in the number of the revision, so owners of claims count even if it
+    has them. Custom resources do not, because some operators restart their pods for every new annotation.
+    """
+    if not change.survey.is_exact:
+        return set(present)
+    may_go = set(map(uid_of, change.deletion.roots)) - change.deletion.orphaning
+    staying = ObjectSet(change.survey.charts[release].objects)
+    owners = {owner["uid"] for claim in claims for owner in owner_references(claim)}
+    dropped = {key for key, found in present.items() if found not in staying and uid_of(found) not in may_go}
+    return dropped | {key for key, found in present.items() if uid_of(found) in owners and not key.is_custom}
+
+
+def with_versions_in_use(survey: Survey, definition: Object) -> Object:
+    """Return the definition, still serving the versions in which the releases have objects. Helm cannot upgrade them otherwise."""
+    present = survey.existing.get(ObjectId.of(definition))
+    if present is None:
+        return definition
+    in_use = {f"{key.api_version}/{key.kind}" for release in survey.charts for key in survey.releases[release].objects}
+    ending = {api.split("/")[1] for api in (in_use & defined_apis([present])) - defined_apis([definition])}
+    if not ending:
+        return definition
+    versions = {each["name"]: each for each in definition["spec"]["versions"]}
+    for each in present["spec"]["versions"]:
+        if each["name"] in ending:
+            versions[each["name"]] = {**versions.get(each["name"], {**each, "storage": False}), "served": True}
+    return {**definition, "spec": {**definition["spec"], "versions": list(versions.values())}}
+
+
+def corrections(survey: Survey) -> dict[ObjectId, Object]:
+    """Return a merge patch for each existing object that Helm would not bring to its manifest, custom resources last.
+
+    Helm compares a new revision with the last deployed one, and an object that it adopts with itself. So what a failed revision
+    has written would stay, and an adopted custom resource would not change at all.
+    """
+    patches: dict[ObjectId, Object] = {}
+    for key in sorted(survey.templated.keys() & survey.existing.keys(), key=lambda key: (key.is_custom, key)):
+        release = survey.releases[survey.templated[key]]
+        found = survey.existing[key]
+        wanted = survey.wanted[key]
+        deployed = release.deployed.get(key)
+        patch: dict[str, Any] = {}
+        for revision in release.revisions:
+            if revision.status != "deployed" and key in revision.manifests:
+                patch = merged(patch, _taking_back(revision.manifests[key], deployed, wanted, found))
+        is_patched_blindly = key.is_custom or key.kind == DEFINITION
+        if deployed is None and is_patched_blindly:
+            content = {name: value for name, value in wanted.items() if name not in ("apiVersion", "metadata", "status")}
+            patch = merged(patch, {name: value for name, value in content.items() if not _has(found.get(name), value)})
+        if patch:
+            patches[key] = patch
+    return patches
+
+
+def _taking_back(failed: Object, deployed: object, wanted: object, found: object) -> dict[str, Any]:
+    """Return the patch for the fields that only a failed revision has written, and that are no longer wanted like that."""
+    patch = {}
+    for name, value in failed.items():
+        before, after, present = (field_at(each, name) for each in (deployed, wanted, found))
+        if value in (before, after):
+            continue
+        goes_as_a_whole = after is None and before is None and present == value
+        if isinstance(value, Mapping) and not goes_as_a_whole:
+            if inner := _taking_back(value, before, after, present):
+                patch[name] = inner
+        elif _has(present, value):
+            patch[name] = after
+    return patch
+
+
+def _has(present: object, written: object) -> bool:
+    """Return True if a field has what was written to it, perhaps with defaults beside that."""
+    if isinstance(written, Mapping):
+        return all(_has(field_at(present, name), value) for name, value in written.items())
+    if isinstance(written, list) and isinstance(present, list):
+        return len(present) == len(written) and all(map(_has, present, written))
+    is_left_out = present is None and not written  # the API server drops many empty fields
+    return is_left_out or present == written
