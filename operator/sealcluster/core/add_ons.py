@@ -75,6 +75,11 @@ def charts_in(paths: Iterable[str]) -> list[Chart]:
     return charts
 
 
+def add_on_job(name: str) -> str:
+    """Return the journal step in which a host runs Helm for an add-on."""
+    return f"add-on-{name}"
+
+
 def source_of(ref: str) -> str:
     """Return the reference of an image or a chart without its version."""
     return re.sub(r":[^:/]*$", "", ref.partition("@")[0])
@@ -117,6 +122,8 @@ class Inventory:
     """The deleted entries whose installations of the same image the cluster had at its last change."""
     took_all: bool = False
     """True if its last change was made with `takeOver: All`."""
+    records: frozenset[str] = frozenset()
+    """UIDs of Helm's records when the change that is under way began. Its failures push the described ones out of the history."""
     acknowledged: frozenset[str] = frozenset()
     """UIDs of what the change that is under way may lose."""
     doomed: Mapping[str, ObjectId] = field(default_factory=dict)
@@ -136,6 +143,7 @@ class Inventory:
             "hooks": sorted(map(astuple, self.hooks)),
             "beside": self.beside,
             "tookAll": self.took_all,
+            "records": sorted(self.records),
             "acknowledged": sorted(self.acknowledged),
             "doomed": {uid: astuple(key) for uid, key in self.doomed.items()},
             "finishedHooks": sorted(self.finished_hooks),
@@ -161,6 +169,7 @@ class Inventory:
                 hooks=frozenset(map(_object_id, details.get("hooks", ()))),
                 beside=tuple(map(str, details.get("beside", ()))),
                 took_all=bool(details.get("tookAll")),
+                records=frozenset(map(str, details.get("records", ()))),
                 acknowledged=frozenset(map(str, details.get("acknowledged", ()))),
                 doomed={uid: _object_id(key) for uid, key in details.get("doomed", {}).items()},
                 finished_hooks=frozenset(map(str, details.get("finishedHooks", ()))),

@@ -114,6 +114,12 @@ class Release:
         return {key: found for each in self.revisions if each.status == "deployed" for key, found in each.manifests.items()}
 
     @property
+    def unfinished(self) -> list[Revision]:
+        """The revisions that have failed or were interrupted since the last success."""
+        last = max((each.number for each in self.revisions if each.status == "deployed"), default=0)
+        return [each for each in self.revisions if each.number > last]
+
+    @property
     def deployed_for(self) -> str:
         """The name of the entry for which SealCluster has last deployed it; empty if no revision says so."""
         for each in reversed(self.revisions):

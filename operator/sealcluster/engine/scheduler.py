@@ -134,12 +134,12 @@ class Scheduler:
                 self._tasks[queue].cancel()
 
     def cancel_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> None:
-        """Cancel the actions that a deletion, or the removal of their host, has made obsolete.
+        """Cancel the actions that a deletion, an edit, or the removal of their host, has made obsolete.
 
         Their jobs end by themselves, or cleaning ends them. This is as safe as a crash.
         """
         for queue, action in self.running.items():
-            if self._is_obsolete(view, plans, action):
+            if self._is_obsolete(view, plans, action) or self._planner.phases[action.phase].is_withdrawn(view, action):
                 self._tasks[queue].cancel()
 
     def _is_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan], action: Action) -> bool:

@@ -23,7 +23,7 @@ from sealcluster.host.uplink import FAR_UPLOADS, Uplink
 from sealcluster.host.upload import Upload
 from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import Connection
-from sealcluster.ssh.redact import decode_printable
+from sealcluster.ssh.redact import decode_log, decode_printable
 
 LONGEST_READ = 3600.0
 """Seconds within which a snapshot must be read."""
@@ -140,7 +140,8 @@ async def render(connection: Connection, layout: Layout, parts: Sequence[bytes],
     _check_owner(verb, words, doing, connection.name)
     if verb != "rendered":
         raise TransientError(f"{doing} on host {connection.name}: exit code {output.rc}: {output.stderr[-500:]}", host=connection.name)
-    return JobResult(output.rc, output.stderr[-4000:], rest.decode(errors="replace"))
+    printed, _, errors = rest.rpartition(b"\n=errors\n")
+    return JobResult(output.rc, connection.redact(decode_log(errors), cut=True), printed.decode(errors="replace"))
 
 
 def _archive(files: Sequence[File]) -> bytes:

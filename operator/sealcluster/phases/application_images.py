@@ -16,6 +16,7 @@ from sealcluster.api import AddOnState
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.images import ConfigStrategy
 from sealcluster.core import paths
+from sealcluster.core.add_ons import add_on_job
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.errors import JobFailed, SealError, TerminalError
 from sealcluster.core.host_view import HostView
@@ -28,7 +29,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Executor, Phase, provisioning
 from sealcluster.phases.steps.add_on_survey import Surveyor
-from sealcluster.phases.steps.add_ons import AddOnChange, add_on_job
+from sealcluster.phases.steps.add_ons import AddOnChange
 from sealcluster.rules import waits
 from sealcluster.rules.add_ons.checks import check_application, check_version
 from sealcluster.rules.add_ons.commands import (
@@ -257,6 +258,13 @@ class ApplicationImages(Phase):
             return replace(action, waiting_for=REACHABLE_API_SERVER)
         return replace(action, host=view.leader.name)
 
+    def is_withdrawn(self, view: ClusterView, action: Action) -> bool:
+        """Return True for a removal that was taken back. It may have minutes of hooks and finalizers before it."""
+        if action.type is not REMOVE:
+            return False
+        entry = view.spec.image(action.subject)
+        return entry is not None and not entry.is_removed
+
     async def preview(self, executor: Executor, view: ClusterView, plan: PhasePlan) -> PhasePlan:
         """Add to each step of an add-on what it takes over, deletes and keeps, and to the problems why it would be refused."""
         if view.leader is None:
@@ -265,7 +273,8 @@ class ApplicationImages(Phase):
         problems = list(plan.problems)
         for action in plan.actions:
             if action.type not in (APPLY, REMOVE):
-                actions.append(action)
+                unknown = ("what the next step takes over and deletes is not known yet",) if action.type is INSTALL else ()
+                actions.append(replace(action, details=unknown))
                 continue
             details, errors = await Surveyor(executor, view, action.subject, action.host).preview()
             if action.waiting_for:  # the steps before it may remove the cause

@@ -182,6 +182,10 @@ class Phase(ABC):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one action of this phase's plan."""
 
+    def is_withdrawn(self, view: ClusterView, action: Action) -> bool:
+        """Return True if an edit of the spec has taken this running action back, so that it must not go on."""
+        return False
+
     async def preview(self, executor: Executor, view: ClusterView, plan: PhasePlan) -> PhasePlan:
         """Return the plan with the details and problems that take too long to find on every pass. It only reads."""
         return plan

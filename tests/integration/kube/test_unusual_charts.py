@@ -1,16 +1,47 @@
 """Promises about add-ons that only the real API server and Helm can break."""
 
+import asyncio
+import subprocess
+from contextlib import ExitStack
 from unittest.mock import patch
 
 import pytest
 
+from eventually import eventually
 from labkit import small_charts
-from labkit.add_on_plane import PlayedJobs, add_on_plane
-from labkit.small_charts import chart_file, config_map, definition, hook, manifest, owned_by, workload
+from labkit.add_on_plane import PROGRAM, PlayedJobs, add_on_plane
+from labkit.small_charts import STORAGE, chart_file, config_map, definition, hook, manifest, owned_by, workload
+from sealab.gobuild import binary
 from sealcluster.core.errors import JobFailed, SealError, TerminalError
-from sealcluster.core.objects import ObjectId
+from sealcluster.core.objects import CLAIM, ObjectId
+from sealcluster.core.ports import FactsQuery
 
 SETTINGS = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {{ toJson .Values }} }"
+RANDOM = "{{ randAlphaNum 16 | b64enc }}"
+LOOKED_UP = '{{ dig "data" "key" (randAlphaNum 16 | b64enc) (lookup "v1" "Secret" .Release.Namespace "password") }}'
+OLD_HELM = """case "$*" in *--dry-run=server*) echo 'Error: invalid argument "server" for "--dry-run" flag' >&2; exit 1;; esac\n"""
+
+
+def from_values(api_version, kind):
+    """Return the template of an object `db` whose spec is the value `spec`."""
+    return {"templates/db.yaml": f"apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: db}}\nspec: {{{{ toJson .Values.spec }}}}"}
+
+
+def password(text, metadata=None):
+    return manifest("v1", "Secret", "password", metadata, data={"key": text})
+
+
+def failing_charts():
+    check, fill = hook("check", "post-upgrade"), hook("fill", "post-install")
+    kind = {"crds/a.yaml": [definition("Database", group="fewer.example")]}
+    yield chart("fewer", check, **from_values("fewer.example/v1", "Database"), **kind)
+    yield chart("class", check, **from_values("v1", CLAIM))
+    yield chart("stale", check, **from_values("apps/v1", "Deployment"))
+    yield chart("early", check, hook("migrate", "pre-upgrade"), config_map("settings", schema="{{ .Values.schema }}"))
+    yield chart("resumed", fill, password(RANDOM))
+    yield chart("older", fill, password(LOOKED_UP))
+    yield chart("keyed", fill, password(RANDOM, {"annotations": {"helm.sh/hook": "pre-install"}}), small_charts.claim("data"))
+    yield chart("rolled", config_map("{{ .Values.name }}"))
 
 
 def chart(name, *objects, **files):
@@ -40,7 +71,7 @@ def all_charts():
 @pytest.fixture(scope="module")
 def charts(tmp_path_factory):
     folder = tmp_path_factory.mktemp("charts")
-    small_charts.write_repository(folder, all_charts())
+    small_charts.write_repository(folder, [*all_charts(), *failing_charts()])
     return folder
 
 
@@ -154,3 +185,102 @@ async def test_a_dead_conversion_webhook_holds_a_removal_only_if_data_could_go(c
     await cluster.api.apply_object(small_charts.claim("data", {"namespace": "lone"}))
     await apply(cluster, "lone", mode="Remove")
     assert await cluster.api.find_object(ObjectId("v1", "ConfigMap", "lone", "settings")) is None
+
+
+# --- what follows a failed or interrupted run of Helm ---
+@pytest.fixture
+def jobs(module_plane):
+    with PlayedJobs(module_plane) as played:
+        yield played
+
+
+async def fail_at(job, jobs, cluster, name, values=None):
+    jobs.failing = {job}
+    with pytest.raises(JobFailed, match=job):
+        await apply(cluster, name, values)
+    jobs.failing = set()
+
+
+async def password_of(cluster, name):
+    return (await cluster.api.find_object(ObjectId("v1", "Secret", name, "password")))["data"]
+
+
+async def test_resuming_a_helm_that_still_runs_changes_no_password(cluster, module_plane):
+    interrupted = asyncio.create_task(apply(cluster, "resumed"))
+    await eventually(lambda: cluster.api.find_object(ObjectId("batch/v1", "Job", "resumed", "fill")), "the hook")
+    interrupted.cancel()
+    first = await password_of(cluster, "resumed")
+    with ExitStack() as later:
+
+        async def see_the_job_and_end_its_hook(host):
+            cluster._executor._observer.facts[host] = await cluster.host.port().facts(FactsQuery())
+            later.enter_context(PlayedJobs(module_plane))
+
+        cluster._executor.refresh = see_the_job_and_end_its_hook
+        await cluster.apply("resumed")
+    assert sum(call.startswith("upgrade") for call in cluster.calls()) == 1
+    assert await password_of(cluster, "resumed") == first
+
+
+async def test_a_rendering_without_lookup_overwrites_no_password(cluster, jobs):
+    program = PROGRAM.format(root=cluster.host.box.root, program=binary("helm"))
+    cluster.host.box.tool("helm", program.replace("\n", f"\n{OLD_HELM}", 1))
+    await fail_at("fill", jobs, cluster, "older")
+    first = await password_of(cluster, "older")
+    await apply(cluster, "older")
+    assert await password_of(cluster, "older") == first
+
+
+async def test_a_repeated_installation_keeps_the_key_of_the_data_that_it_keeps(cluster, jobs):
+    await fail_at("fill", jobs, cluster, "keyed")
+    first = await password_of(cluster, "keyed")
+    with pytest.raises(TerminalError, match="Secret keyed/password gets another content"):
+        await apply(cluster, "keyed")
+    assert await password_of(cluster, "keyed") == first
+
+
+async def test_undoing_a_failed_upgrade_brings_back_the_field_that_it_removed(cluster, jobs):
+    spec = {"size": "1", "backup": "daily"}
+    await apply(cluster, "fewer", {"spec": spec})
+    await fail_at("check", jobs, cluster, "fewer", {"spec": {"size": "1"}})
+    await apply(cluster, "fewer", {"spec": spec})
+    assert (await cluster.api.find_object(ObjectId("fewer.example/v1", "Database", "fewer", "db")))["spec"] == spec
+
+
+async def test_a_failed_upgrade_that_named_the_default_class_can_be_undone(cluster, jobs):
+    key = ObjectId("v1", CLAIM, "class", "db")
+    await apply(cluster, "class", {"spec": STORAGE})
+    uid = (await cluster.api.find_object(key))["metadata"]["uid"]
+    await cluster.api.patch_object(key, uid, {"spec": {"storageClassName": "local-path"}})  # as Kubernetes does for a default class
+    await fail_at("check", jobs, cluster, "class", {"spec": {**STORAGE, "storageClassName": "local-path"}})
+    await apply(cluster, "class", {"spec": STORAGE})
+    assert (await cluster.api.find_object(key))["spec"]["storageClassName"] == "local-path"
+
+
+async def test_a_failure_before_the_last_success_takes_nothing_back(cluster, jobs):
+    key, spec = ObjectId("apps/v1", "Deployment", "stale", "db"), workload("Deployment", "db")["spec"]
+    await apply(cluster, "stale", {"spec": spec})
+    await fail_at("check", jobs, cluster, "stale", {"spec": {**spec, "replicas": 3}})
+    await apply(cluster, "stale", {"spec": spec})
+    uid = (await cluster.api.find_object(key))["metadata"]["uid"]
+    await cluster.api.patch_object(key, uid, {"spec": {"replicas": 3}})  # as an autoscaler does
+    await apply(cluster, "stale", {"spec": spec, "unrelated": 1})
+    assert (await cluster.api.find_object(key))["spec"]["replicas"] == 3
+
+
+async def test_nothing_of_a_new_version_is_written_before_its_migration(cluster, jobs):
+    await apply(cluster, "early", {"schema": "one"})
+    await fail_at("check", jobs, cluster, "early", {"schema": "two"})
+    await fail_at("migrate", jobs, cluster, "early", {"schema": "three"})
+    assert (await cluster.api.find_object(ObjectId("v1", "ConfigMap", "early", "settings")))["data"]["schema"] != "three"
+
+
+async def test_a_release_stays_ours_after_a_rollback_by_hand_and_failed_attempts(cluster, module_plane, tmp_path):
+    await apply(cluster, "rolled", {"name": "right"})
+    rollback = [binary("helm"), "rollback", "rolled", "1", "-n", "rolled", "--kubeconfig", module_plane.kubeconfig]
+    await asyncio.to_thread(subprocess.run, rollback, check=True, env={"HOME": str(tmp_path)})
+    for _ in range(4):
+        with pytest.raises(JobFailed):
+            await apply(cluster, "rolled", {"name": "WRONG"})
+    await apply(cluster, "rolled", {"name": "better"})
+    assert await cluster.api.find_object(ObjectId("v1", "ConfigMap", "rolled", "better"))

@@ -9,7 +9,19 @@ from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.objects import CLAIM, DEFINITION, ObjectId
 from sim.add_ons.common import MINUTE, SOON, each_form, having, mark, names, ref, refusal, refused_edit, simulate_with, state_of, writes
 from sim.add_ons.test_data import CHART, DATA, KIND, ORDERS, SETTINGS, make_for, run_database
-from simulator.add_ons import api, definition, entry, greeting, hook, manifest, push_chart, push_manifests, stateful_set, with_metadata
+from simulator.add_ons import (
+    api,
+    definition,
+    deployment,
+    entry,
+    greeting,
+    hook,
+    manifest,
+    push_chart,
+    push_manifests,
+    stateful_set,
+    with_metadata,
+)
 from simulator.model.helm import release_record
 from simulator.model.objects import ObjectApi
 
@@ -269,5 +281,69 @@ def test_a_custom_resource_that_needs_a_later_entry_does_not_hold_it():
         push_manifests(sim, ref("db"), [KIND, waiting])
         await after(sim, having(entry("db"), entry("blog")), 8)
         assert greeting(sim, "blog") == "hello"
+
+    simulate_with([], scenario)
+
+
+def test_a_deleted_definition_comes_back_from_its_owner_and_not_from_who_shares_it():
+    async def scenario(sim):
+        push_chart(sim, ref("operator"), [definition("db", "Database", by="owner"), SETTINGS])
+        push_manifests(sim, ref("db"), [definition("db", "Database", by="an old copy"), OTHER])
+        await sim.apply(having(entry("operator"), entry("db")), SOON)
+        await after(sim, having(entry("operator", values={"a": 1}), entry("db")), 2)
+        api(sim).delete(ObjectId.of(KIND))
+        await after(sim)
+        assert messages(await after(sim, having(entry("operator", values={"a": 2}), entry("db")))) == []
+
+    simulate_with([], scenario)
+
+
+def test_undoing_a_removal_ends_its_delete_hook():
+    async def scenario(sim):
+        push_chart(sim, ref("db"), [SETTINGS, hook("pre-delete", "wipe-volumes", 9000)])
+        await sim.apply(having(entry("db")), SOON)
+        await after(sim, having(entry("db", mode="Remove", deleteHooks="Run")), 2)
+        report = await after(sim, having(entry("db")), 15)
+        assert (state_of(report, "db"), names(sim, "Job")) == ("Ready", [])
+
+    simulate_with([], scenario)
+
+
+def test_a_removal_that_is_undone_during_its_hook_deletes_nothing():
+    async def scenario(sim):
+        push_chart(sim, ref("db"), [PASSWORD, hook("pre-delete", "backup", 300)])
+        await sim.apply(having(entry("db")), SOON)
+        before = api(sim).find(ObjectId.of(PASSWORD))["metadata"]["uid"]
+        await after(sim, having(entry("db", mode="Remove", deleteHooks="Run")), 1)
+        report = await after(sim, having(entry("db")), 15)
+        assert (api(sim).find(ObjectId.of(PASSWORD)) or PASSWORD)["metadata"].get("uid") == before, report.add_ons
+
+    simulate_with([], scenario)
+
+
+def test_the_deleted_deployment_of_a_conversion_webhook_comes_back(monkeypatch):
+    find = ObjectApi.find
+
+    def converted(self, key):
+        if key.kind == "Shelf" and find(self, deployment("shop")) is None:
+            raise TransientError("500 conversion webhook for shop.example/v1, Kind=Shelf failed: no endpoints")
+        return find(self, key)
+
+    async def scenario(sim):
+        monkeypatch.setattr(ObjectApi, "find", converted)
+        api(sim).delete(deployment("shop"))
+        assert messages(await after(sim, minutes=20)) == []
+
+    simulate_with([entry("shop")], scenario)
+
+
+def test_a_new_operator_resumes_an_installation_whose_hook_has_made_a_claim():
+    async def scenario(sim):
+        claim = with_metadata(DATA, annotations={"helm.sh/hook": "pre-install"})
+        push_chart(sim, ref("db"), [claim, SETTINGS, hook("post-install", "fill", 200)])
+        await after(sim, having(entry("db")), 1)
+        await sim.operators[-1].kill()
+        sim.start()
+        assert messages(await after(sim, minutes=1)) == []
 
     simulate_with([], scenario)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import ADD_ON, holds_data
-from sealcluster.core.errors import TransientError
+from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.helm import Hook
 from sealcluster.core.objects import Object, ObjectId, annotation, condition, field_at, short_list, uid_of
 from sealcluster.core.ports import Workload
@@ -56,11 +56,16 @@ class AddOnObjects:
 
     async def patch(self, found: Object, patch: Object) -> None:
         """Patch an existing object, and retry for a while if a webhook does not answer."""
-        await self._wait(lambda: self.try_to_patch(found, patch))
+        await self._wait(lambda: _passing_obstacle(self.api.patch_object(ObjectId.of(found), uid_of(found), patch)))
 
-    async def try_to_patch(self, found: Object, patch: Object) -> str | None:
-        """Patch an existing object once. Return the error's message if a webhook does not answer."""
-        return await _passing_obstacle(self.api.patch_object(ObjectId.of(found), uid_of(found), patch))
+    async def patch_if_admitted(self, found: Object, patch: Object) -> None:
+        """Patch an existing object once, and go on if its field cannot change, or a webhook does not answer."""
+        try:
+            await self.api.patch_object(ObjectId.of(found), uid_of(found), patch)
+        except SealError as error:
+            if error.reason is not Reason.ADD_ON_FAILED:
+                raise
+            self.context.progress(f"not corrected: {error.message}")
 
     async def wait_for_all(self, manifests: Sequence[Object], find_obstacle: Callable[[Object], str | None]) -> None:
         """Wait until `find_obstacle` finds none in any of these objects."""
@@ -128,6 +133,13 @@ class AddOnObjects:
             expires = field_at(hook.manifest, "spec", _EXPIRY) is not None
             if (hook.is_deleted("hook-succeeded") or expires) and not holds_data(hook.id):
                 await self._delete_hook(hook)
+
+    async def stop_hooks(self, hooks: Sequence[Hook]) -> None:
+        """Delete what an unfinished removal has started of these hooks."""
+        for hook in reversed(hooks):
+            found = await self.api.find_object(hook.id)
+            if found is not None and annotation(found, HOOK_RUN) and not holds_data(hook.id):
+                await self.api.delete_object(hook.id, uid_of(found))
 
     async def _delete_hook(self, hook: Hook) -> None:
         found = await self.api.find_object(hook.id)

@@ -9,8 +9,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.add_ons import Chart, Inventory, inventories_in, inventory_id, is_manifest
-from sealcluster.core.errors import JobFailed, SealError, TerminalError
+from sealcluster.core.add_ons import Chart, Inventory, add_on_job, inventories_in, inventory_id, is_manifest
+from sealcluster.core.errors import JobFailed, SealError, TerminalError, TransientError
 from sealcluster.core.helm import Release, ReleaseId, Rendering
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import Workload
@@ -23,6 +23,7 @@ from sealcluster.rules.add_ons.change import Change, compute_change, needs_depen
 from sealcluster.rules.add_ons.consent import describe, is_default_class, refusals
 from sealcluster.rules.add_ons.inputs import AddOn, chart_values, wanted_add_on
 from sealcluster.rules.add_ons.survey import Survey
+from sealcluster.rules.names import running_job
 
 _PARALLEL = 8
 _LARGEST_PART = 64 << 20
@@ -49,7 +50,8 @@ class Surveyor:
         if entry.is_removed and self.name not in inventories:
             inventories[self.name] = await self._presumed_inventory()
         releases = await read_releases(api, inventories.get(self.name, Inventory()).releases)
-        survey = Survey(self.name, inventories, releases, is_removal=entry.is_removed)
+        is_helm_running = bool(self.host) and bool(running_job(self.view.hosts[self.host], add_on_job(self.name)))
+        survey = Survey(self.name, inventories, releases, is_removal=entry.is_removed, is_helm_running=is_helm_running)
         if not entry.is_removed:
             survey = await self._with_wanted(survey, wanted_add_on(self.view, self.name))
         change = await self.change_after(survey)
@@ -71,7 +73,7 @@ class Surveyor:
         api = self.executor.workload
         entry = self.view.spec.image(self.name)
         assert entry is not None
-        survey = replace(survey, existing=await read_objects(api, survey.concerned))
+        survey = replace(survey, existing=await read_objects(api, survey.concerned, survey.lasting_custom_resources))
         if needs_dependents(entry, survey):
             survey = replace(survey, dependents=await api.dependents())
         return compute_change(self.view.spec, entry, survey)
@@ -182,13 +184,25 @@ class Surveyor:
         )
 
 
-async def read_objects(api: Workload, objects: Collection[ObjectId]) -> dict[ObjectId, Object]:
-    """Read these objects from the cluster, a few at a time, and return those that exist, in sorted order."""
+async def read_objects(api: Workload, objects: Collection[ObjectId], optional: Collection[ObjectId] = ()) -> dict[ObjectId, Object]:
+    """Read these objects from the cluster, a few at a time, and return those that exist, in sorted order.
+
+    The `optional` ones are left out if their conversion webhook fails.
+    """
+
+    async def find(key: ObjectId) -> Object | None:
+        try:
+            return await api.find_object(key)
+        except TransientError as error:
+            if key not in optional or "conversion webhook" not in error.message:
+                raise
+            return None
+
     ordered = sorted(objects)
     found: dict[ObjectId, Object | None] = {}
     for start in range(0, len(ordered), _PARALLEL):
         batch = ordered[start : start + _PARALLEL]
-        answers = await asyncio.gather(*map(api.find_object, batch))
+        answers = await asyncio.gather(*map(find, batch))
         found.update(zip(batch, answers, strict=True))
     return {key: each for key, each in found.items() if each is not None}
 

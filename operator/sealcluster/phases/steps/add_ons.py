@@ -13,7 +13,7 @@ from dataclasses import replace
 from sealcluster.api import DeleteHooks, TakeOver
 from sealcluster.api.conditions import Reason
 from sealcluster.core import helm, paths
-from sealcluster.core.add_ons import ADD_ON, SHIELDED, Chart, Inventory, holds_data, inventory_id, source_of
+from sealcluster.core.add_ons import ADD_ON, SHIELDED, Chart, Inventory, add_on_job, holds_data, inventory_id, source_of
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed
 from sealcluster.core.objects import CLAIM, DEFINITION, Object, ObjectId, annotation, condition, reason_not_ready, uid_of
@@ -24,7 +24,7 @@ from sealcluster.phases.steps.add_on_objects import AddOnObjects
 from sealcluster.phases.steps.add_on_survey import Surveyor, read_objects, read_releases
 from sealcluster.render.helm import failure_in
 from sealcluster.render.manifests import WEBHOOKS, stages
-from sealcluster.rules.add_ons.around_helm import corrections, endangered_by_helm, with_versions_in_use
+from sealcluster.rules.add_ons.around_helm import corrections, corrections_before_helm, endangered_by_helm, with_versions_in_use
 from sealcluster.rules.add_ons.change import Change, is_listed_by_owner
 from sealcluster.rules.add_ons.consent import former_installations, refusals
 from sealcluster.rules.add_ons.deletion import Stage
@@ -38,11 +38,6 @@ HOOK_TIMEOUT = TIMEOUT - 60
 """Seconds for which Helm waits for a hook. It needs a moment to record the failure."""
 HOOK_TIMEOUT_WITHOUT_NETWORK = 300.0
 """The same before the pod network, which waits meanwhile although the hook may need it."""
-
-
-def add_on_job(name: str) -> str:
-    """Return the journal step in which a host runs Helm for an add-on."""
-    return f"add-on-{name}"
 
 
 class AddOnChange:
@@ -101,16 +96,28 @@ class AddOnChange:
         """Store and return the inventory of a change that is under way: no digest, and both the old and the new objects."""
         survey = change.survey
         before = survey.inventory
+        own = (release for key, release in survey.releases.items() if survey.owner_of_release(key) == survey.itself)
         during = replace(
             before,
             digest="",
             objects=survey.former.union(survey.wanted).difference(change.left),
             releases=before.releases.union(survey.charts),
             describes_releases=before.describes_releases or not before.releases,
+            records=frozenset(revision.uid for release in own for revision in release.revisions),
             acknowledged=frozenset(change.losses),
         )
         await self._store(during)
+        if not before.digest:
+            await self._stop_unwanted_hooks(change)
         return during
+
+    async def _stop_unwanted_hooks(self, change: Change) -> None:
+        """End the delete hooks of a removal that was undone, or that is to skip them now."""
+        survey = change.survey
+        for key, release in survey.releases.items():
+            is_wanted = key in survey.ending_releases and change.entry.delete_hooks is DeleteHooks.RUN
+            if release.revisions and not is_wanted:
+                await self._objects.stop_hooks(helm.hooks_at(release.revisions[-1].hooks, helm.PRE_DELETE, helm.POST_DELETE))
 
     async def _store(self, inventory: Inventory) -> None:
         await self._objects.api.apply_object(inventory.config_map(self._name))
@@ -155,18 +162,30 @@ class AddOnChange:
         """Run Helm, with what it must not delete out of its reach, and with the patches that it would miss."""
         survey = change.survey
         shielded = await self._shield_from_helm(change)
-        # A hook may wait for the corrected object, but the webhook that admits it may need this run of Helm.
-        postponed = {}
-        for key, patch in corrections(survey).items():
-            obstacle = await self._objects.try_to_patch(survey.existing[key], patch)
-            if obstacle is not None:
-                postponed[key] = patch
+        for key, patch in corrections_before_helm(survey).items():
+            await self._objects.patch_if_admitted(survey.existing[key], patch)
         await self._run_helm(change, add_on)
-        for key, patch in postponed.items():
-            await self._objects.patch(survey.existing[key], patch)
+        await self._correct_after_helm(survey)
         for key, found in shielded.items():
             policy = annotation(survey.wanted.get(key, {}), helm.POLICY) or None
             await self._objects.annotate(found, {helm.POLICY: policy, SHIELDED: None})
+
+    async def _correct_after_helm(self, survey: Survey) -> None:
+        """Bring the objects that Helm has adopted, or that a failed revision has changed, to the manifests that it has deployed."""
+        api = self._objects.api
+        for release, chart in survey.charts.items():
+            before = survey.releases[release]
+            doubtful = chart.objects.keys() & survey.existing.keys()
+            if not before.unfinished:
+                doubtful -= before.deployed.keys()
+            if not doubtful:
+                continue
+            deployed = (await read_releases(api, [release]))[release].deployed
+            present = await read_objects(api, doubtful)
+            for key, patch in corrections(before, deployed, present).items():
+                # On its own kinds, Kubernetes already has all wanted fields, and only leftovers are taken back.
+                write = self._objects.patch if key.is_custom else self._objects.patch_if_admitted
+                await write(present[key], patch)
 
     async def _shield_from_helm(self, change: Change) -> dict[ObjectId, Object]:
         """Keep Helm from deleting what has to stay or owns such a thing. Return the objects that need it only now.
@@ -180,7 +199,7 @@ class AddOnChange:
         temporary = {}
         for release in released:
             # They are read again, because applying a definition withdraws a policy that an earlier release has applied.
-            present = await read_objects(api, survey.releases[release].objects)
+            present = await read_objects(api, survey.releases[release].objects, survey.lasting_custom_resources)
             endangered = endangered_by_helm(change, release, present, claims)
             for key, found in present.items():
                 is_kept = annotation(found, helm.POLICY) == helm.KEEP
@@ -197,6 +216,8 @@ class AddOnChange:
         commands = []
         for chart in add_on.charts:
             commands += _helm_commands(chart, self._name, seconds, is_installed=change.survey.releases[chart.id].is_installed)
+        if change.survey.is_helm_running:  # another run would have hooks that this change has not considered
+            commands = ["echo 'Error: the earlier run of Helm has just ended'; exit 75"]
         executor = self._context.executor
         image = next(image for image in self._view.desired_images(self._view.hosts[self._host]) if image.name == self._name)
         parts = tuple(part.digest for part in image.parts)

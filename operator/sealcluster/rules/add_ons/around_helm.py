@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from sealcluster.core.helm import ReleaseId
+from sealcluster.core.helm import Release, ReleaseId
 from sealcluster.core.objects import DEFINITION, Object, ObjectId, ObjectSet, field_at, owner_references, uid_of
 from sealcluster.render.manifests import defined_apis, merged
 from sealcluster.rules.add_ons.change import Change
@@ -43,25 +43,36 @@ def with_versions_in_use(survey: Survey, definition: Object) -> Object:
     return {**definition, "spec": {**definition["spec"], "versions": list(versions.values())}}
 
 
-def corrections(survey: Survey) -> dict[ObjectId, Object]:
-    """Return a merge patch for each existing object that Helm would not bring to its manifest, custom resources last.
+def corrections_before_helm(survey: Survey) -> dict[ObjectId, Object]:
+    """Return the patches for the objects that an installation adopts. Its hooks may wait for them, and its failed records go.
+
+    An upgrade gets none, because its hooks have to run first. Nor does a Secret, whose rendering may have a random password.
+    """
+    patches: dict[ObjectId, Object] = {}
+    if survey.is_exact and not survey.is_helm_running:
+        for key, chart in survey.charts.items():
+            if not survey.releases[key].is_installed:
+                patches |= corrections(survey.releases[key], chart.objects, survey.existing)
+    return {key: patch for key, patch in patches.items() if key.kind != "Secret"}
+
+
+def corrections(before: Release, manifests: Mapping[ObjectId, Object], existing: Mapping[ObjectId, Object]) -> dict[ObjectId, Object]:
+    """Return a merge patch for each existing object that Helm does not bring to its manifest, starting from the release `before`.
 
     Helm compares a new revision with the last deployed one, and an object that it adopts with itself. So what a failed revision
     has written would stay, and an adopted custom resource would not change at all.
     """
     patches: dict[ObjectId, Object] = {}
-    for key in sorted(survey.templated.keys() & survey.existing.keys(), key=lambda key: (key.is_custom, key)):
-        release = survey.releases[survey.templated[key]]
-        found = survey.existing[key]
-        wanted = survey.wanted[key]
-        deployed = release.deployed.get(key)
+    deployed = before.deployed
+    for key in sorted(manifests.keys() & existing.keys()):
+        found = existing[key]
         patch: dict[str, Any] = {}
-        for revision in release.revisions:
-            if revision.status != "deployed" and key in revision.manifests:
-                patch = merged(patch, _taking_back(revision.manifests[key], deployed, wanted, found))
+        for revision in before.unfinished:
+            if key in revision.manifests:
+                patch = merged(patch, _taking_back(revision.manifests[key], deployed.get(key), manifests[key], found))
         is_patched_blindly = key.is_custom or key.kind == DEFINITION
-        if deployed is None and is_patched_blindly:
-            content = {name: value for name, value in wanted.items() if name not in ("apiVersion", "metadata", "status")}
+        if key not in deployed and is_patched_blindly:
+            content = {name: value for name, value in manifests[key].items() if name not in ("apiVersion", "metadata", "status")}
             patch = merged(patch, {name: value for name, value in content.items() if not _has(found.get(name), value)})
         if patch:
             patches[key] = patch
@@ -69,10 +80,10 @@ def corrections(survey: Survey) -> dict[ObjectId, Object]:
 
 
 def _taking_back(failed: Object, deployed: object, wanted: object, found: object) -> dict[str, Any]:
-    """Return the patch for the fields that only a failed revision has written, and that are no longer wanted like that."""
+    """Return the patch for the fields that a failed revision has written or removed, and that are no longer wanted like that."""
     patch = {}
-    for name, value in failed.items():
-        before, after, present = (field_at(each, name) for each in (deployed, wanted, found))
+    for name in merged(deployed, failed):
+        value, before, after, present = (field_at(each, name) for each in (failed, deployed, wanted, found))
         if value in (before, after):
             continue
         goes_as_a_whole = after is None and before is None and present == value

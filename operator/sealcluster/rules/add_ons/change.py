@@ -9,13 +9,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sealcluster.api import ApplicationMode, ClusterImage, DeleteHooks, SealClusterSpec, TakeOver
+from sealcluster.api import ApplicationMode, ClusterImage, SealClusterSpec, TakeOver
 from sealcluster.core.add_ons import SHIELDED, holds_data
-from sealcluster.core.helm import BEFORE_CREATION, KEEP, POLICY, Hook, ReleaseId
+from sealcluster.core.helm import KEEP, POLICY, ReleaseId
 from sealcluster.core.objects import (
-    CLAIM,
     DEFINITION,
-    UNSEEN,
     Object,
     ObjectId,
     ObjectSet,
@@ -26,17 +24,13 @@ from sealcluster.core.objects import (
 )
 from sealcluster.rules.add_ons.deletion import (
     Deletion,
-    claims_at_risk,
-    claims_lost_by_scaling,
     claims_of,
-    controller_finalizers,
-    deletes_claims_when_scaled,
     plan_deletion,
 )
+from sealcluster.rules.add_ons.losses import abandoned_data, deleted_data, replacing_hooks, scaled_sets
 from sealcluster.rules.add_ons.survey import Owner, Survey, release_text
 
 _SHARED_KINDS = (DEFINITION, "Namespace")
-_STATEFUL_KINDS = (CLAIM, "Secret", "StatefulSet")
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,15 +97,13 @@ def compute_change(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -
         kept.update(ObjectId.of(claim) for _, claim in claims_of(found, survey.dependents))
     created = tuple(sorted(survey.wanted.keys() - survey.existing.keys()))
 
-    replaced = plan_deletion([survey.existing[hook.id] for hook in _replacing_hooks(entry, survey)], survey.dependents, must_stay)
-    losses = dict(_losses(survey, deletion, replaced)) | dict(_unforeseeable(survey, deletion))
-    losses |= dict(_moved_releases(survey)) or dict(_moved_objects(survey, unwanted, deletion, created))
+    losses = deleted_data(entry, survey, deletion, must_stay) | abandoned_data(survey, unwanted, deletion, created)
     return Change(entry, survey, frozenset(), created, takeovers, left, deletion, tuple(sorted(kept)), losses)
 
 
 def needs_dependents(entry: ClusterImage, survey: Survey) -> bool:
     """Return True if the change may delete something, so that `Survey.dependents` has to be read."""
-    return bool(_unwanted(survey) or survey.inventory.doomed or _replacing_hooks(entry, survey) or _scaled_sets(survey))
+    return bool(_unwanted(survey) or survey.inventory.doomed or replacing_hooks(entry, survey) or scaled_sets(survey))
 
 
 def _begun(survey: Survey) -> list[Object]:
@@ -143,7 +135,7 @@ def _takeovers(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -> tu
     candidates = [*_foreign_releases(survey), *_foreign_objects(entry, survey)]
     # Who gives up an installation gives up the definitions that came with it.
     giving_up = {each.owner for each in candidates if each.needs is TakeOver.OBJECTS} - {Owner()}
-    takeovers = []
+    takeovers = list(_awaited_from_owners(spec, survey))
     left = {}
     for candidate in candidates:
         needs = TakeOver.OBJECTS if candidate.owner in giving_up else candidate.needs
@@ -157,12 +149,24 @@ def _takeovers(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -> tu
     return tuple(takeovers), left
 
 
+def _awaited_from_owners(spec: SealClusterSpec, survey: Survey) -> Iterator[Takeover]:
+    """Yield the shared objects that somebody has deleted, and that the entry which owns them will create again."""
+    for key in sorted(survey.inventory.shared.intersection(survey.wanted).difference(survey.existing)):
+        for name, inventory in survey.inventories.items():
+            if name != survey.name and _is_managed(spec, name) and ObjectSet(inventory.objects).names(key):
+                yield Takeover(f"the deleted {key}", Owner(entry=name), needs=None)
+
+
+def _is_managed(spec: SealClusterSpec, name: str) -> bool:
+    entry = spec.image(name)
+    return entry is not None and entry.mode in (None, ApplicationMode.MANAGE)
+
+
 def _still_manages(spec: SealClusterSpec, survey: Survey, takeover: Takeover) -> bool:
     """Return True if the owner would take its object back. An entry has no more use for one that it has only kept."""
-    entry = spec.image(takeover.owner.entry)
-    if entry is None or entry.mode not in (None, ApplicationMode.MANAGE):
+    if not _is_managed(spec, takeover.owner.entry):
         return bool(takeover.owner.tool)
-    return is_listed_by_owner(survey, takeover) or entry.name not in survey.inventories
+    return is_listed_by_owner(survey, takeover) or takeover.owner.entry not in survey.inventories
 
 
 def is_listed_by_owner(survey: Survey, takeover: Takeover) -> bool:
@@ -204,7 +208,7 @@ def _foreign_objects(entry: ClusterImage, survey: Survey) -> Iterator[Takeover]:
         is_shared = key.kind in _SHARED_KINDS or key in survey.bundled
         needs = TakeOver.ALL if is_shared else TakeOver.OBJECTS
         yield Takeover(str(ObjectId.of(found)), owner, needs, key, _reset_fields(found, manifest))
-    for hook in _replacing_hooks(entry, survey):
+    for hook in replacing_hooks(entry, survey):
         owner = survey.owner_of_hook(hook)
         if owner != survey.itself:
             yield Takeover(f"{hook.id} (a hook replaces it)", owner, TakeOver.OBJECTS, hook.id)
@@ -230,70 +234,3 @@ def _leaves(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, 
             yield from _leaves(value, f"{prefix}{key}.")
         else:
             yield printable(f"{prefix}{key}"), value
-
-
-# --- data that cannot be kept ----------------------------------------------------------------------------------------
-def _replacing_hooks(entry: ClusterImage, survey: Survey) -> list[Hook]:
-    """Return the hooks for which an existing object of their name is deleted."""
-    hooks = [hook for hook in survey.helm_hooks if hook.is_deleted(BEFORE_CREATION)]
-    if entry.delete_hooks is DeleteHooks.RUN:
-        hooks += [hook for hook in survey.delete_hooks if not holds_data(hook.id)]
-    return [hook for hook in hooks if hook.id in survey.existing]
-
-
-def _scaled_sets(survey: Survey) -> list[ObjectId]:
-    """Return the existing StatefulSets that lose claims if they get fewer pods."""
-    return [
-        key
-        for key, manifest in survey.wanted.items()
-        if key in survey.existing and deletes_claims_when_scaled(manifest, survey.existing[key])
-    ]
-
-
-def _losses(survey: Survey, deletion: Deletion, replaced: Deletion) -> Iterator[tuple[str, str]]:
-    """Yield a UID and a sentence for each thing that Helm or a controller deletes, whatever we do."""
-    with_data = (found for found in replaced.roots if holds_data(ObjectId.of(found)))
-    for found in (*with_data, *replaced.spared):
-        yield uid_of(found), f"{ObjectId.of(found)} is deleted when a hook of the chart is created again"
-    for key in _scaled_sets(survey):
-        for claim in claims_lost_by_scaling(survey.wanted[key], survey.existing[key], survey.dependents):
-            yield uid_of(claim), f"{ObjectId.of(claim)} is deleted because {key} gets fewer pods"
-    for found in (*deletion.roots, *deletion.collected):
-        if finalizers := controller_finalizers(found):
-            cause = f"the finalizer {printable(finalizers[0])} of {ObjectId.of(found)}"
-            for claim in claims_at_risk(found, survey.dependents):
-                yield uid_of(claim), f"{ObjectId.of(claim)} may be deleted by {cause}"
-
-
-def _moved_releases(survey: Survey) -> Iterator[tuple[str, str]]:
-    """Yield a loss for each installed release that gives way to one of another name or namespace."""
-    new = [key for key in survey.charts if not survey.releases[key].is_installed]
-    for key in survey.ending_releases:
-        release = survey.releases[key]
-        if new and release.is_installed:
-            text = f"{release_text(key)} is uninstalled with its Secrets, and {release_text(new[0])} starts with empty volumes"
-            yield release.revisions[-1].uid, text
-
-
-def _moved_objects(survey: Survey, unwanted: list[Object], deletion: Deletion, created: tuple[ObjectId, ...]) -> Iterator[tuple[str, str]]:
-    """Yield a loss for each object with state that gives way to a namesake in another namespace.
-
-    If it is or has a claim, any new object of its kind counts, because it may only have another name.
-    """
-    for found in unwanted:
-        key = ObjectId.of(found)
-        if key.kind not in _STATEFUL_KINDS and not key.is_custom:
-            continue
-        has_claims = key.kind == CLAIM or uid_of(found) in deletion.orphaning or any(claims_of(found, survey.dependents))
-        successors = (new for new in created if new.group_kind == key.group_kind and (has_claims or new.name == key.name))
-        if new := next(successors, None):
-            yield uid_of(found), f"{key} gives way to {new}, which starts without its data"
-
-
-def _unforeseeable(survey: Survey, deletion: Deletion) -> Iterator[tuple[str, str]]:
-    """Yield a loss for the data of each owner that cannot be read, if a deleted object could own that in turn."""
-    namespaces = {ObjectId.of(found).namespace for found in deletion.roots}
-    for owner in survey.dependents:
-        if owner.get(UNSEEN) and not namespaces.isdisjoint(("", ObjectId.of(owner).namespace)):
-            for found in plan_deletion([owner], survey.dependents, lambda _: False).spared:
-                yield uid_of(found), f"{ObjectId.of(found)} may be deleted with {ObjectId.of(owner)}, whose API does not answer"

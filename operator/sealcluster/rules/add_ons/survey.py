@@ -46,6 +46,8 @@ class Survey:
     releases: Mapping[ReleaseId, Release]
     """The Helm releases that it has or wants."""
     is_removal: bool = False
+    is_helm_running: bool = False
+    """True if an earlier attempt has left Helm running, so that this one only waits for it."""
     is_exact: bool = True
     """False if Helm could not render a chart as it will in earnest."""
     manifests: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
@@ -92,6 +94,11 @@ class Survey:
         """All objects that the inventory or one of the releases names."""
         return self.inventory.objects.union(*(release.objects for release in self.releases.values()))
 
+    @property
+    def lasting_custom_resources(self) -> set[ObjectId]:
+        """The custom resources that it has and still wants. Reading them may need the very webhook that a repair brings back."""
+        return {key for key in self.inventory.objects if key.is_custom and key in self.wanted}
+
     @cached_property
     def ending_releases(self) -> list[ReleaseId]:
         """The add-on's releases that it no longer wants. A removal is also about those that somebody has changed by hand."""
@@ -109,6 +116,8 @@ class Survey:
     def helm_hooks(self) -> list[Hook]:
         """The hooks that Helm will run."""
         hooks: list[Hook] = []
+        if self.is_helm_running:
+            return hooks
         for key, chart in self.charts.items():
             verb = "upgrade" if self.releases[key].is_installed else "install"
             hooks += hooks_at(chart.hooks, f"pre-{verb}", f"post-{verb}")
@@ -134,7 +143,8 @@ class Survey:
             return Owner(entry=release.deployed_for)
         for name in sorted(self.inventories, key=lambda name: name != self.name):
             inventory = self.inventories[name]
-            was_replaced_by_hand = release.is_installed and inventory.describes_releases
+            is_known = any(revision.uid in inventory.records for revision in release.revisions)
+            was_replaced_by_hand = release.is_installed and inventory.describes_releases and not is_known
             if key in inventory.releases and not was_replaced_by_hand:
                 return Owner(entry=name)
         if key in self.charts and not release.exists:

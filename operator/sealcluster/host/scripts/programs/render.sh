@@ -11,4 +11,9 @@ mkdir "$work/image" && cd "$work/image" || exit 73
 tar -x -i -o -m -f - || exit 73
 bypass_proxy "$R"
 printf 'rendered\n'
-HOME=$work KUBECONFIG=$R/etc/kubernetes/admin.conf timeout 280 bash .command </dev/null
+HOME=$work KUBECONFIG=$R/etc/kubernetes/admin.conf timeout 280 bash .command </dev/null 2>"$work/errors"
+rc=$?
+# They follow the output, because the terminal that some sudo needs has no stream for errors.
+printf '\n=errors\n'
+tail -c 4000 "$work/errors"
+exit "$rc"
