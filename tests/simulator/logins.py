@@ -12,8 +12,12 @@ REFUSED = f"refused.example, {UNKNOWN_FIELD}: 1"
 
 
 def authentication(issuer: str) -> str:
-    """Return an AuthenticationConfiguration."""
-    return f"apiVersion: apiserver.config.k8s.io/v1\nkind: AuthenticationConfiguration\njwt: [{{issuer: {{url: {issuer}}}}}]\n"
+    """Return an AuthenticationConfiguration. It restricts anonymous requests as far as the manual allows."""
+    return (
+        "apiVersion: apiserver.config.k8s.io/v1\nkind: AuthenticationConfiguration\n"
+        f"jwt: [{{issuer: {{url: {issuer}}}}}]\n"
+        "anonymous: {enabled: true, conditions: [{path: /healthz}, {path: /livez}, {path: /readyz}]}\n"
+    )
 
 
 def set_issuer(sim: Simulation, issuer: str) -> None:

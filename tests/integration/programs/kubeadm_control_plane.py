@@ -1,6 +1,5 @@
 """A stand-in for a running cluster's API, for what `kubeadm join` asks before it looks at certificates."""
 
-import base64
 import json
 import ssl
 import threading
@@ -17,6 +16,19 @@ from sealcluster.pki.leaf_certificates import LeafSpec
 from sealcluster.pki.signing import create_client
 from sealcluster.render.kubeadm.documents import init_documents
 from sealcluster.render.kubeadm.inputs import ClusterInputs, NodeInputs
+
+
+def _answer(objects: dict[str, object], path: str, *, anonymous: bool) -> tuple[int, object]:
+    """Return the code and the body with which an API server answers that restricts anonymous requests."""
+    if anonymous:
+        code, reason = 401, "Unauthorized"
+    elif path.endswith("/cluster-info"):  # kubeadm lets only the anonymous user read it
+        code, reason = 403, "Forbidden"
+    elif path not in objects:
+        code, reason = 404, "NotFound"
+    else:
+        return 200, objects[path]
+    return code, {"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "code": code}
 
 
 class ControlPlane:
@@ -37,13 +49,13 @@ class ControlPlane:
         pem.write_text(serving.certificate + serving.key.decode())
         context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         context.load_cert_chain(pem)
-        objects: dict[str, object] = {}
+        objects = self._objects()
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                found = objects.get(self.path.split("?")[0])
-                body = json.dumps(found or {"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 404}).encode()
-                self.send_response(200 if found else 404)
+                code, answer = _answer(objects, self.path.split("?")[0], anonymous="Authorization" not in self.headers)
+                body = json.dumps(answer).encode()
+                self.send_response(code)
                 self.send_header("Content-Type", "application/json")
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
@@ -55,7 +67,6 @@ class ControlPlane:
         with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
             server.socket = context.wrap_socket(server.socket, server_side=True)
             endpoint = f"127.0.0.1:{server.server_port}"
-            objects.update(self._objects(endpoint))
             thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
             thread.start()
             try:
@@ -64,20 +75,10 @@ class ControlPlane:
                 server.shutdown()
                 thread.join()
 
-    def _objects(self, endpoint: str) -> dict[str, object]:
-        ca = base64.b64encode(self._pki.ca.certificate_pem.encode()).decode()
-        cluster_info = yaml.safe_dump(
-            {
-                "apiVersion": "v1",
-                "kind": "Config",
-                "clusters": [{"name": "", "cluster": {"server": f"https://{endpoint}", "certificate-authority-data": ca}}],
-            }
-        )
+    def _objects(self) -> dict[str, object]:
         _, uploaded, kubelet, kube_proxy = init_documents(self._inputs, self._first)
         uploaded["certificatesDir"] = str(self._certificates)
-        info = {"kubeconfig": cluster_info}
-        found = {"kube-public/configmaps/cluster-info": info}
-        found["kube-system/configmaps/kubeadm-config"] = {"ClusterConfiguration": yaml.safe_dump(uploaded)}
+        found = {"kube-system/configmaps/kubeadm-config": {"ClusterConfiguration": yaml.safe_dump(uploaded)}}
         found["kube-system/configmaps/kubelet-config"] = {"kubelet": yaml.safe_dump(kubelet)}
         found["kube-system/configmaps/kube-proxy"] = {"config.conf": yaml.safe_dump(kube_proxy)}
         return {

@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -26,6 +27,7 @@ from sealcluster.core.ports import ApiServer, Credentials, FactsQuery, Fence, Ho
 from sealcluster.render.kubeadm.documents import render_discovery
 from sealcluster.render.kubeadm.inputs import Discovery
 from simulator import clock
+from simulator.logins import authentication
 from simulator.model.certs import ModelCerts
 from simulator.model.host import ModelHosts
 from simulator.model.machine import ADMIN_CONF, KUBELET_CONF, MANIFESTS, Machine
@@ -242,6 +244,18 @@ async def test_a_master_joins_as_a_learner_and_is_promoted(bench):
     assert result.rc == 0, result.log
     assert [m.name for m in bench.kube.etcd.voters()] == ["m1", "m2"]
     assert (await bench.workload().facts()).ready_control_plane == {"m1", "m2"}
+
+
+@scenario
+async def test_a_join_without_credentials_for_its_discovery_needs_anonymous_requests(bench):
+    await bench.init()
+    await bench.workload().ensure_token(TOKEN, 600)
+    join = bench.join_op("m3")
+    anonymous = replace(join, discovery=join.discovery.replace(b"current-context: join", b""))
+    bench.kube.api_server_files = {"authentication.yaml": authentication("first").encode()}
+    assert "cluster-info ConfigMap: Unauthorized" in (await bench.run("m3", anonymous)).log
+    bench.kube.api_server_files = {}
+    assert (await bench.run("m3", anonymous)).rc == 0
 
 
 @scenario

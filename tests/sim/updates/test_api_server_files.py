@@ -9,6 +9,7 @@ from sim.simulate import cluster, job_runs, simulate
 from sim.updates.common import MINUTE, Watch, images, push
 from simulator.logins import API_SERVER, REFUSED, authentication, set_issuer
 from simulator.model import api_server_files
+from simulator.model.kubeadm import CLUSTER_INFO
 from simulator.model.machine import API_SERVER_CRASHES
 
 CONTROL_PLANE = ("m1", "m2", "m3")
@@ -58,6 +59,15 @@ def test_a_file_is_added_changed_and_removed_host_by_host_without_workers():
         await sim.assert_new_operator_is_idle()
 
     simulate(cluster(*CONTROL_PLANE, "w1"), scenario)
+
+
+def test_hosts_of_both_roles_join_while_anonymous_requests_are_restricted():
+    async def scenario(sim):
+        await created(sim)
+        assert not api_server_files.admits_anonymous(sim.kube, CLUSTER_INFO)
+        assert set(sim.kube.nodes) == {*CONTROL_PLANE, "w1"}
+
+    simulate(with_logins(*CONTROL_PLANE, "w1"), scenario)
 
 
 def test_a_refused_file_is_tried_once_on_one_host_and_a_new_host_gets_the_former_one():

@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+import yaml
+
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_FILES
 from simulator.model.execution import Failed
@@ -32,6 +34,16 @@ def flags(machine: Machine, paths: Iterable[str]) -> bytes:
 def in_use(machine: Machine) -> set[str]:
     """Return the texts of the files that the machine's API server is given."""
     return {machine.files.text(path) for path in named(machine.files.read(MANIFEST) or b"")}
+
+
+def admits_anonymous(kube: ModelKube, path: str) -> bool:
+    """Tell whether the cluster's authentication file lets a request without credentials for this path pass."""
+    for content in kube.api_server_files.values():
+        if anonymous := yaml.safe_load(content).get("anonymous"):
+            conditions = anonymous.get("conditions")
+            listed = not conditions or {"path": path} in conditions
+            return bool(anonymous.get("enabled")) and listed
+    return True
 
 
 def put(machine: Machine, files: Iterable[File]) -> None:

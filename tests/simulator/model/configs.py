@@ -54,6 +54,8 @@ class JoinConfig:
     ca: str
     timeout: float
     control_plane: bool
+    discovery_token: str
+    """The token with which kubeadm asks for the ConfigMap cluster-info. Empty: it asks anonymously."""
 
 
 def documents(config: bytes) -> dict[str, dict[str, Any]]:
@@ -109,9 +111,17 @@ def read_join(config: bytes, found: bytes, hostname: str, address: str) -> JoinC
     discovery = join.get("discovery") or {}
     if (discovery.get("file") or {}).get("kubeConfigPath") != DISCOVERY_FILE:
         raise Failed(1, "couldn't find a valid discovery configuration")
-    cluster = yaml.safe_load(found)["clusters"][0]["cluster"]
+    kubeconfig = yaml.safe_load(found)
+    cluster = kubeconfig["clusters"][0]["cluster"]
     control_plane = join.get("controlPlane") is not None
     node = _node(join, (join.get("controlPlane") or {}).get("localAPIEndpoint") or {}, hostname, address)
     domain, port = _split(cluster["server"].removeprefix("https://"), "")
     ca = base64.b64decode(cluster["certificate-authority-data"]).decode()
-    return JoinConfig(node, domain, port, str(discovery.get("tlsBootstrapToken") or ""), ca, 300.0, control_plane)
+    return JoinConfig(node, domain, port, str(discovery.get("tlsBootstrapToken") or ""), ca, 300.0, control_plane, _token(kubeconfig))
+
+
+def _token(kubeconfig: dict[str, Any]) -> str:
+    """Return the token of a kubeconfig, or an empty string. Only the user of the current context counts."""
+    users = {entry["name"]: entry["context"].get("user") for entry in kubeconfig.get("contexts", ())}
+    tokens = {entry["name"]: entry["user"].get("token", "") for entry in kubeconfig.get("users", ())}
+    return str(tokens.get(users.get(kubeconfig.get("current-context")), ""))

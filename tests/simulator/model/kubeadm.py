@@ -33,6 +33,7 @@ from simulator.model.restart_ops import RESTARTING, check_etcd_upgrade, come_bac
 
 KUBERNETES = "/etc/kubernetes"
 KUBELET_SETTINGS = "/var/lib/kubelet/config.yaml"
+CLUSTER_INFO = "/api/v1/namespaces/kube-public/configmaps/cluster-info"
 REGISTERS_LATER = (1, 34)
 """From this version, `kubeadm join` of a worker ends before its kubelet has registered the Node."""
 PROXY_REPLACEMENT = 6.0
@@ -263,6 +264,14 @@ async def _discover(run: Execution, config: configs.JoinConfig) -> ModelKube:
     assert kube is not None
     if kube.ca != config.ca:
         raise Failed(1, "couldn't validate the identity of the API Server: x509: certificate signed by unknown authority")
+
+    def authenticated() -> bool:
+        if config.discovery_token:
+            return kube.token_valid(config.discovery_token, run.now)
+        return api_server_files.admits_anonymous(kube, CLUSTER_INFO)
+
+    # kubeadm goes on if it is forbidden to read the ConfigMap, but repeats an unauthorized request until its time is up.
+    await run.until(config.timeout, "Abort reading the cluster-info ConfigMap: Unauthorized", authenticated)
     if not kube.configured:
         raise Failed(1, 'failed to get config map: configmaps "kubeadm-config" not found')
     if not kube.token_valid(config.token, run.now):

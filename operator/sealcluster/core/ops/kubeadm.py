@@ -44,7 +44,7 @@ class KubeadmInit(Op):
         return Inputs(values).put("in/config", self.config).put_files(self.files)
 
 
-@operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
+@operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in, "discovery": tokens_in}, unit="kubelet")
 @dataclass(frozen=True, slots=True)
 class KubeadmJoin(Op):
     """Run ``kubeadm join`` with this configuration. Never repeated without `KubeadmReset`."""
@@ -54,8 +54,8 @@ class KubeadmJoin(Op):
     """``control-plane`` or ``worker``."""
     files: tuple[File, ...] = ()
     """Written before kubelet starts. On a worker, they are recorded as managed."""
-    discovery: bytes = b""
-    """Kubeconfig with the address and the CA of the cluster, which the configuration names as `DISCOVERY_FILE`."""
+    discovery: bytes = field(default=b"", repr=False)
+    """Kubeconfig with the address and the CA of the cluster and the bootstrap token, which the configuration names as `DISCOVERY_FILE`."""
     server: str = ""
     """URL of the API server for kubelet on a control-plane host. Empty: the control-plane endpoint."""
     hardened: bool = False

@@ -68,10 +68,22 @@ def render_join(cluster: ClusterInputs, node: NodeInputs, discovery: Discovery, 
 
 
 def render_discovery(discovery: Discovery) -> str:
-    """Return the kubeconfig that the JoinConfiguration names. As in kubeadm's own ConfigMap cluster-info, the cluster has no name."""
+    """Return the kubeconfig that the JoinConfiguration names. It contains the token, so keep it secret.
+
+    kubeadm asks for the ConfigMap cluster-info with it. It goes on after the 403 that the token gets, but not after the 401 that a request
+    without credentials gets where anonymous requests are restricted.
+    """
     authority = base64.b64encode(discovery.ca.encode()).decode()
     cluster = {"server": f"https://{discovery.endpoint}", "certificate-authority-data": authority}
-    return dump([{"apiVersion": "v1", "kind": "Config", "clusters": [{"name": "", "cluster": cluster}]}])
+    kubeconfig = {
+        "apiVersion": "v1",
+        "kind": "Config",
+        "clusters": [{"name": "kubernetes", "cluster": cluster}],
+        "users": [{"name": "bootstrap", "user": {"token": discovery.token}}],
+        "contexts": [{"name": "join", "context": {"cluster": "kubernetes", "user": "bootstrap"}}],
+        "current-context": "join",
+    }
+    return dump([kubeconfig])
 
 
 def init_documents(cluster: ClusterInputs, node: NodeInputs) -> list[dict[str, Any]]:
