@@ -193,6 +193,12 @@ RECIPES: tuple[Recipe, ...] = (
         stamps={f"{_CILIUM}/pkg/version.ciliumVersion": "1.20.5"},
         flags=_QUICK,
     ),
+    Recipe(
+        module="cloudnative-pg",
+        version="v1.30.2",
+        commands={"cnpg-manager": "github.com/cloudnative-pg/cloudnative-pg/cmd/manager"},
+        flags=_QUICK,
+    ),
     Recipe(module="versitygw", version="v1.8.0", commands={"versitygw": "github.com/versity/versitygw/cmd/versitygw"}),
     _conformance("conformance", KUBERNETES),
     _conformance("conformance-1.37", "v1.37.3"),

@@ -2,8 +2,6 @@
 
 import json
 import subprocess
-import tarfile
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,8 +10,9 @@ from sealab.debian import installed, with_libraries
 from sealab.errors import LabError
 from sealab.gobuild import binaries, binary, origin
 from sealab.gobuild.toolchain import go, go_env
+from sealab.mirror import charts
 from sealab.mirror.images import _publish as publish
-from sealab.oci import MANIFEST, Blobs, Entry, Image, Settings, tree
+from sealab.oci import Entry, Image, Settings, tree
 
 VERSION = "1.20.5"
 _SETTINGS = Settings(env={"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"})
@@ -30,7 +29,7 @@ _SCRIPTS = ("images/cilium/init-container.sh", "plugins/cilium-cni/install-plugi
 
 def inputs() -> list[str]:
     """Returns texts that change whenever the mirror's content for Cilium does."""
-    return [origin("cilium-agent"), Path(__file__).read_text()]
+    return [origin("cilium-agent"), Path(__file__).read_text(), Path(charts.__file__).read_text()]
 
 
 def write(folder: Path) -> None:
@@ -40,7 +39,7 @@ def write(folder: Path) -> None:
     operator = Entry("usr/bin/cilium-operator-generic", source=binary("cilium-operator-generic"), mode=0o755)
     publish(folder, "quay.io/cilium/cilium", f"v{VERSION}", lambda packer: _agent(packer, sources), ())
     publish(folder, "quay.io/cilium/operator-generic", f"v{VERSION}", lambda packer: packer.pack(_SETTINGS, [operator]), ())
-    _publish_chart(folder, sources / "install/kubernetes/cilium")
+    charts.publish(folder, "quay.io/cilium/charts/cilium", VERSION, sources / "install/kubernetes/cilium")
 
 
 def _sources() -> Path:
@@ -69,17 +68,3 @@ def _system() -> Iterator[Entry]:
     yield Entry("usr/bin/clang", link="../lib/llvm-19/bin/clang")
     yield Entry("var/run", link="../run")
     yield Entry("tmp", mode=0o1777)
-
-
-def _publish_chart(folder: Path, chart: Path) -> None:
-    with tempfile.TemporaryFile() as packed:
-        with tarfile.open(fileobj=packed, mode="w:gz") as archive:
-            archive.add(chart, "cilium")
-        packed.seek(0)
-        blobs = Blobs(folder / "blobs")
-        layer = blobs.add(packed.read(), "application/vnd.cncf.helm.chart.content.v1.tar+gzip")
-    config = blobs.add(json.dumps({"name": "cilium", "version": VERSION}).encode(), "application/vnd.cncf.helm.config.v1+json")
-    manifest = {"schemaVersion": 2, "mediaType": MANIFEST, "config": config.as_dict(), "layers": [layer.as_dict()]}
-    tag = folder / "tags/quay.io/cilium/charts/cilium" / VERSION
-    tag.parent.mkdir(parents=True)
-    tag.write_text(blobs.add(json.dumps(manifest).encode(), MANIFEST).digest)

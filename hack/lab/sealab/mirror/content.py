@@ -14,7 +14,7 @@ from sealab.command import progress
 from sealab.debian import require_tools
 from sealab.errors import LabError
 from sealab.gobuild import origin
-from sealab.mirror import add_ons, cilium, files, images, operator_sources
+from sealab.mirror import add_ons, cilium, cloudnative_pg, files, images, operator_sources
 from sealab.paths import CACHE, locked
 
 FLANNEL = f"flannel:{images.FLANNEL}"
@@ -79,12 +79,13 @@ def _parts(ref: str, *, arm64: bool) -> list[_Part]:
         return [_Part(name, operator_sources.inputs(), operator_sources.write)]
     if name == "cilium":
         return [_Part(name, cilium.inputs(), cilium.write)]
+    if name == cloudnative_pg.NAME:
+        return [_Part(name, cloudnative_pg.inputs(), cloudnative_pg.write)]
     if name in add_ons.ADD_ONS:
         return [_Part(name, add_ons.inputs(name), add_ons.ADD_ONS[name][1])]
     if name != "kubernetes" or not version:
-        raise LabError(
-            f"preparing the mirror for {ref}: it has only kubernetes:VERSION, {FLANNEL}, cilium, sealcluster, {', '.join(add_ons.ADD_ONS)}"
-        )
+        known = ("kubernetes:VERSION", FLANNEL, "cilium", operator_sources.NAME, *add_ons.ADD_ONS, cloudnative_pg.NAME)
+        raise LabError(f"preparing the mirror for {ref}: it has only {', '.join(known)}")
     return [
         _Part("runtime", [*containers.inputs(), *map(origin, ("containerd", "runc", "helm")), *others], runtime),
         _Part(f"kubernetes-{version}", [*containers.inputs(version), *others], kubernetes),

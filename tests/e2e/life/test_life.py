@@ -1,0 +1,251 @@
+"""The life of one self-managed cluster with a real database. Each test is a stage, and they run in the order of this file.
+
+A stage begins with a `need_…` function, which does nothing after the stage before it. So each one also runs alone, and twice in a row.
+With KEEP_LAB=1, the lab stays for the next run.
+"""
+
+import json
+import os
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from importlib.metadata import version
+
+import pytest
+import yaml
+
+from labkit.add_ons import STANDARD
+from labkit.cleanliness import Intended, assert_clean, picture
+from labkit.database import DATABASE_ENTRY, OPERATOR_ENTRY, confirmed
+from labkit.database import NAME as DB
+from labkit.docs import blocks
+from labkit.life import CONTROL_PLANE, MACHINES, WORKERS, kept_lab, life_in
+from labkit.manifests import ROOT
+from labkit.product import wait_for
+from labkit.self_managed import OWN
+from sealab.mirror import FLANNEL
+from sealab.versions import KUBERNETES, PREVIOUS
+
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(7200)]
+
+HANDED_OVER = "default is ready and manages itself"
+VOLUMES = "/opt/local-path-provisioner"
+AUTHENTICATION = {
+    "apiVersion": "apiserver.config.k8s.io/v1beta1",
+    "kind": "AuthenticationConfiguration",
+    "anonymous": {"enabled": True, "conditions": [{"path": path} for path in ("/healthz", "/livez", "/readyz")]},
+}
+
+BARE_MACHINES = "bare-machines.json"
+"""The note with the pictures of the machines before the cluster was created."""
+SNAPSHOT = "snapshot"
+"""The note with the name of the last snapshot that has the database. It exists from the removal to the restore."""
+
+
+@pytest.fixture(scope="module")
+def shared_life(module_machines):
+    with life_in(kept_lab() if os.environ.get("KEEP_LAB") == "1" else module_machines(*MACHINES)) as life:
+        yield life
+
+
+@pytest.fixture(scope="module")
+def failures_of_other_files(request):
+    return request.session.testsfailed
+
+
+@pytest.fixture
+def life(shared_life, failures_of_other_files, request):
+    if request.session.testsfailed > failures_of_other_files:
+        pytest.fail("an earlier stage has failed, so the cluster is left as it is", pytrace=False)
+    return shared_life
+
+
+# --- what the user does ------------------------------------------------------------------------------------------------
+
+
+def create(life):
+    life.notes.mkdir(exist_ok=True)
+    (life.notes / BARE_MACHINES).write_text(json.dumps(pictures(life)))
+    api_server = {"authenticationFrom": {"configMapKeyRef": {"name": "api-server", "key": "logins"}}}
+    logins = {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "api-server"},
+        "data": {"logins": yaml.safe_dump(AUTHENTICATION)},
+    }
+    refs = {"kubernetes": f"kubernetes:{PREVIOUS}", "flannel": FLANNEL, **STANDARD}
+    values = {"selfManaged": {"enabled": True}, "operator": {"mirror": [life.mirror_url]}}
+    operator = {"name": "sealcluster", "ref": f"sealcluster:v{version('sealcluster')}", "values": values}
+    document = life.site.document([CONTROL_PLANE], WORKERS, name=OWN[0], images=(), apiServer=api_server, deletionPolicy="Retain")
+    document["spec"]["images"] = [*({"name": name, "ref": ref} for name, ref in refs.items()), operator]
+    assert HANDED_OVER in life.apply([document, logins])
+
+
+def install_database(life):
+    life.edit(OPERATOR_ENTRY, DATABASE_ENTRY)
+    # The command waits for the database only if that reports a condition within seconds, which a busy computer may prevent.
+    wait_for("the database and its add-on to be ready", lambda: database_is_ready(life) and life.add_ons()[DB] == "Ready", 600, every=2)
+    client = life.client()
+    client.ask("CREATE TABLE IF NOT EXISTS written (id text PRIMARY KEY)")
+    assert all(client.write() for _ in range(20))
+
+
+def remove_database(life):
+    snapshots = json.loads(life.command("snapshots", "--take", "-o", "json").stdout)["snapshots"]
+    (life.notes / SNAPSHOT).write_text(snapshots[0]["name"])
+    life.edit({**DATABASE_ENTRY, "mode": "Remove"})
+    assert life.add_ons()[DB] == "Removed"
+    life.edit(without=DB)
+    wait_for("the database's pods to end", lambda: not life.cluster.get("pods", "-n", DB)["items"], 600, every=2)
+
+
+def restore_database(life):
+    life.command("take-back", OWN[0])
+    assert HANDED_OVER in life.command("restore", OWN[0], "--snapshot", (life.notes / SNAPSHOT).read_text(), "--yes").stderr
+    # A restore keeps the newest spec, which no longer has the entry. So only the snapshot can have brought the database back.
+    assert life.client().lost() == set()
+    life.edit(DATABASE_ENTRY)
+    (life.notes / SNAPSHOT).unlink()
+
+
+def reset(life):
+    life.command("take-back", OWN[0])
+    life.command("delete", OWN[0], "--reset", "--yes")
+    shutil.rmtree(life.notes)
+
+
+# --- where a stage begins ----------------------------------------------------------------------------------------------
+
+
+def need_bare_machines(life):
+    if life.manifest.exists():
+        reset(life)
+
+
+def need_cluster(life):
+    if not life.manifest.exists():
+        create(life)
+    if (life.notes / SNAPSHOT).exists():
+        restore_database(life)
+
+
+def need_database(life):
+    need_cluster(life)
+    if not life.ledger.exists():
+        install_database(life)
+
+
+def need_database_before_the_upgrade(life):
+    if life.manifest.exists() and life.versions() != {PREVIOUS}:
+        reset(life)
+    need_database(life)
+
+
+def need_removed_database(life):
+    if not (life.notes / SNAPSHOT).exists():
+        need_database(life)
+        remove_database(life)
+
+
+# --- what the test looks at --------------------------------------------------------------------------------------------
+
+
+def pictures(life):
+    return {name: picture(machine) for name, machine in life.machines.items()}
+
+
+def anonymous_answer(life, path):
+    request = f"curl -sk --noproxy '*' -o /dev/null -w '%{{http_code}}' https://127.0.0.1:6443{path}"
+    return int(life.machines[CONTROL_PLANE].exec(request).stdout)
+
+
+def database_is_ready(life):
+    status = life.cluster.get("clusters.postgresql.cnpg.io", DB, "-n", DB).get("status", {})
+    return any(each["type"] == "Ready" and each["status"] == "True" for each in status.get("conditions", ()))
+
+
+def documented_gate():
+    (example,) = (block.text for block in blocks(ROOT / "docs/storage.md") if "gates:" in block.text)
+    (gate,) = (gate for gate in yaml.safe_load(example)["spec"]["rollout"]["gates"] if gate["apiVersion"] == "postgresql.cnpg.io/v1")
+    return gate
+
+
+def waits_for_the_gate(life):
+    return "waiting for spec.rollout.gates" in json.dumps(life.seal(*OWN).get("status"))
+
+
+def bound_volumes(life):
+    """Returns the volume of each of the database's claims, unless the claim is being deleted."""
+    claims = life.cluster.get("persistentvolumeclaims", "-n", DB)["items"]
+    return {claim["metadata"]["name"]: claim["spec"]["volumeName"] for claim in claims if "deletionTimestamp" not in claim["metadata"]}
+
+
+def rows_on_disk(machine):
+    """Returns the rows in the files of a machine's volumes. A row that has not reached its table's file is in the write-ahead log."""
+    found = machine.exec(f"LC_ALL=C grep -rhaoE 'row-[0-9a-f]{{32}}' {VOLUMES}")
+    return set(found.stdout.decode().split())
+
+
+# --- the stages --------------------------------------------------------------------------------------------------------
+
+
+def test_create_joins_workers_while_anonymous_requests_are_restricted(life):
+    need_bare_machines(life)
+    create(life)
+    assert life.cluster.ready_nodes() == set(life.machines)
+    assert life.add_ons() == dict.fromkeys([*STANDARD, "sealcluster"], "Ready")
+    assert anonymous_answer(life, "/readyz") == 200
+    assert anonymous_answer(life, "/api/v1/namespaces/kube-public/configmaps/cluster-info") == 401
+
+
+def test_write_puts_rows_into_a_database_on_both_workers(life):
+    need_cluster(life)
+    install_database(life)
+    assert {pod["spec"]["nodeName"] for pod in life.cluster.pods("cnpg.io/podRole=instance", DB)} == set(WORKERS)
+    assert life.client().lost() == set()
+
+
+def test_upgrade_with_the_documented_gate_loses_no_confirmed_row(life):
+    need_database_before_the_upgrade(life)
+    client = life.client()
+    newer = {"name": "kubernetes", "ref": f"kubernetes:{KUBERNETES}"}
+    with client.writing() as outcomes, ThreadPoolExecutor(1) as pool:
+        upgrade = pool.submit(life.edit, newer, rollout={"gates": [documented_gate()]})
+        wait_for("the gate to hold a drain", lambda: upgrade.done() or waits_for_the_gate(life), 3000, every=10)
+        held = not upgrade.done()
+        upgrade.result()
+    print(f"{outcomes.count(True)} rows were confirmed, and {outcomes.count(False)} refused")  # noqa: T201 - for people
+    assert life.versions() == {KUBERNETES}
+    assert held, "the status has never named the gate"
+    assert outcomes.count(True) > outcomes.count(False)
+    assert client.lost() == set()
+
+
+def test_remove_keeps_the_claims_and_the_data_on_the_disks(life):
+    need_database(life)
+    before = bound_volumes(life)
+    assert len(before) == len(WORKERS)
+    remove_database(life)
+    assert life.cluster.get("clusters.postgresql.cnpg.io", "-n", DB)["items"] == []
+    assert bound_volumes(life) == before
+    for name in WORKERS:
+        assert confirmed(life.ledger) - rows_on_disk(life.machines[name]) == set()
+
+
+def test_restore_brings_the_database_back_with_all_rows(life):
+    need_removed_database(life)
+    before = bound_volumes(life)
+    restore_database(life)
+    client = life.client()
+    assert client.lost() == set()
+    wait_for("a new row to be confirmed", client.write, 300, every=2)
+    wait_for("all add-ons to be Ready", lambda: set(life.add_ons().values()) == {"Ready"}, 600, every=5)
+    assert bound_volumes(life) == before
+
+
+def test_reset_leaves_nothing_but_the_data(life):
+    need_database(life)
+    bare = json.loads((life.notes / BARE_MACHINES).read_text())
+    rows = confirmed(life.ledger)
+    reset(life)
+    assert_clean(bare, pictures(life), Intended(f"files {VOLUMES}*", "cleaning never deletes the data of volumes"))
+    assert rows - {row for name in WORKERS for row in rows_on_disk(life.machines[name])} == set()
