@@ -188,10 +188,19 @@ class SealClusterSpec(ApiModel):
         found += [place[:2] for place in self.referenced_texts()]
         return tuple(dict.fromkeys(found))
 
-    def referenced_texts(self) -> tuple[tuple[str, str, str], ...]:
-        """Returns kind, name and key of each text that the spec takes from a Secret or ConfigMap, without duplicates."""
+    def entries_with_values_from(self, place: tuple[str, str, str]) -> list[str]:
+        """Returns the names of the images that take values from this key of a Secret or ConfigMap."""
+        staying = (image for image in self.images if not image.is_removed)
+        return [image.name for image in staying if any(source.place == place for source in image.values_from or ())]
+
+    def referenced_texts(self, *, values: bool = True) -> tuple[tuple[str, str, str], ...]:
+        """Returns kind, name and key of each text that the spec takes from a Secret or ConfigMap, without duplicates.
+
+        Without `values`, those that only add-ons need are left out.
+        """
         found = [config.data_from.place for config in self.configs if config.data_from is not None]
-        found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
+        if values:
+            found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
         servers = (server for registry in self.registries or () for server in (registry, *registry.mirrors))
         found += [place for server in servers for place in server.places]
         found += self.api_server_places().values()

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-from sealcluster.ssh.redact import MASK, Redactor
+from sealcluster.core.redact import MASK, Redactor
 
 _FREE_TEXT = frozenset(
     {"env", "data", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader", "values"}

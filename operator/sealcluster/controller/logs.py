@@ -9,7 +9,7 @@ import sys
 from datetime import UTC, datetime
 from typing import Any
 
-from sealcluster.ssh.redact import Redactor
+from sealcluster.core.redact import Redactor
 
 FIELDS = ("cluster", "host", "phase", "step", "reason", "why")
 """Fields that `extra` may have, in the order of the output."""

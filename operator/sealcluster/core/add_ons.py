@@ -196,7 +196,7 @@ class AddOnFacts:
     failing: bool = False
     """True if a pod of one of them has an error."""
     silent: tuple[str, ...] = ()
-    """Custom resources without conditions. Some get them in a moment, and others never."""
+    """Custom resources that do not say whether they are ready. Some do in a moment, and others never."""
     gone: bool = False
     """True if none of its objects in namespaces exists, apart from claims."""
     remark: str = ""

@@ -155,9 +155,14 @@ def reason_not_ready(workload: Object, absent_nodes: int = 0) -> str:
     return "still replaces its pods" if is_outdated or has_former_pods else ""
 
 
+def readiness(resource: Object) -> Object:
+    """Return the condition in which a custom resource says whether it is ready; empty if it has none, or only others so far."""
+    return condition(resource, "Ready") or condition(resource, "Available")
+
+
 def reported_unreadiness(resource: Object) -> str:
     """Return why a custom resource says that it is not ready, as a predicate; empty if it is ready or does not report that."""
-    reported = condition(resource, "Ready") or condition(resource, "Available")
+    reported = readiness(resource)
     if not reported:
         return ""
     if reported.get("status") != "True":

@@ -78,6 +78,7 @@ class ActionResults:
     def failed(self, action: Action, error: SealError) -> None:
         """Record and log a failure of the action. It is retried with exponential backoff."""
         ports = self._observer.ports
+        error = self._observer.mask.error(error)
         previous = self._observer.failures.get(action.key)
         entry = failure(action, error, previous, ports.clock.now(), ports.random(), monotonic=monotonic())
         self._observer.failures[action.key] = entry

@@ -15,8 +15,8 @@ from sealcluster.core.objects import (
     Object,
     ObjectId,
     annotation,
-    field_at,
     printable,
+    readiness,
     reason_not_ready,
     reported_unreadiness,
     short_list,
@@ -77,7 +77,11 @@ class AddOnMonitor:
                 await self._observe(name, cluster)
             except SealError as error:  # the next observation tries again
                 log.warning("observing the add-on %s: %s", name, error)
-        return {name: reading.facts for name, reading in self._readings.items()}
+        return {name: self._masked(reading.facts) for name, reading in self._readings.items()}
+
+    def _masked(self, facts: AddOnFacts) -> AddOnFacts:
+        """Return the facts without the secrets that a pod's log or a condition may quote."""
+        return replace(facts, unready=tuple(map(self._known.mask.text, facts.unready))) if facts.unready else facts
 
     def _names(self) -> list[str]:
         """Return the names of the spec's add-ons. The records name the installed ones before any image is loaded."""
@@ -122,7 +126,7 @@ def _needs_workloads(last: _Reading, nodes: int, now: float) -> bool:
 
 
 def _awaits_status(last: _Reading) -> bool:
-    """Return True if a custom resource had no conditions, and its controller may not have seen it yet."""
+    """Return True if a custom resource did not say whether it is ready, and its controller may not have seen it yet."""
     return bool(last.facts.silent) and last.workloads_at - last.first_at < REPORT_TIME
 
 
@@ -176,7 +180,7 @@ async def _with_object(api: Workload, name: str, facts: AddOnFacts, found: Objec
     if annotation(found, ADD_ON) not in ("", name):
         facts = replace(facts, remark=printable(f"the add-on {annotation(found, ADD_ON)} has overwritten its {key}"))
     if key.is_custom:
-        if not field_at(found, "status", "conditions"):
+        if not readiness(found):
             return replace(facts, silent=(*facts.silent, str(key)))
         reason = reported_unreadiness(found)
         return replace(facts, unready=(*facts.unready, f"{key} {reason}")) if reason else facts

@@ -232,7 +232,8 @@ class Executor:
         for part in parts:
             async with self._images.open_part(part) as path:
                 archives.append(await asyncio.to_thread(path.read_bytes))
-        return await self._observer.port(host).render(archives, files, command, self._state_store.state.cluster_id)
+        result = await self._observer.port(host).render(archives, files, command, self._state_store.state.cluster_id)
+        return replace(result, log=self._observer.mask.text(result.log))  # `plan` prints it
 
     async def refresh(self, host: str) -> None:
         """Observe a host now."""

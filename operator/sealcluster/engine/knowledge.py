@@ -26,6 +26,7 @@ from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
 from sealcluster.engine.gate_monitor import GateMonitor
+from sealcluster.engine.masking import SecretMask
 from sealcluster.engine.network_monitor import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
@@ -52,6 +53,7 @@ class Knowledge:
     kubeconfig: str | None = None
     kubeconfig_renewal: float | None = None
     config_texts: dict[tuple[str, str, str], str] = field(default_factory=dict)
+    mask: SecretMask = field(default_factory=SecretMask)
     problems: tuple[Problem, ...] = ()
     hold: Hold | None = None
     drained: set[str] = field(default_factory=set)

@@ -161,12 +161,9 @@ class Observer(Knowledge):
             else:
                 self.kubeconfig_renewal = None
             is_reading_configs = True
-            for place in self._referenced_configs():
-                text = await self.ports.management.text(*place)
-                check_text(self.desired.spec, place, text)
-                self.config_texts[place] = text
+            of_entries = await self._load_texts()
         except TransientError as error:
-            if self.pki is None or any(place not in self.config_texts for place in self._referenced_configs()):
+            if self.pki is None or not all(map(self._was_read, self._referenced_configs())):
                 raise  # nobody may decide without records that were never read
             log.info("%s; continuing with what was read last", error.message, extra=self._log_context())
         except TerminalError as error:
@@ -179,7 +176,36 @@ class Observer(Knowledge):
             )
             self.problems = (problem,)
         else:
-            self.problems = ()
+            self.problems = of_entries
+
+    async def _load_texts(self) -> tuple[Problem, ...]:
+        """Read the referenced texts, and return a problem for each add-on whose values cannot be read.
+
+        Raises TerminalError for any other text, and for all of a new cluster, whose hosts are not touched before its spec is whole.
+        """
+        spec = self.desired.spec
+        problems: list[Problem] = []
+        for place in self._referenced_configs():
+            try:
+                text = await self.ports.management.text(*place)
+            except TerminalError as error:
+                if not self.state.inventory or place in spec.referenced_texts(values=False):
+                    raise
+                entries = spec.entries_with_values_from(place)
+                problems += [Problem(error.reason, error.message, remedy=error.remedy, subject=name) for name in entries]
+                continue
+            self.mask.learn(spec, place, text)
+            check_text(spec, place, text)
+            self.config_texts[place] = text
+        return tuple(problems)
+
+    def _was_read(self, place: tuple[str, str, str]) -> bool:
+        """Return True if this text is known, or if only add-ons need it that are known to lack their values."""
+        spec = self.desired.spec
+        if place in self.config_texts:
+            return True
+        held = {problem.subject for problem in self.problems}
+        return place not in spec.referenced_texts(values=False) and held.issuperset(spec.entries_with_values_from(place))
 
     def _referenced_configs(self) -> tuple[tuple[str, str, str], ...]:
         """Return kind, name and key of the Secrets and ConfigMaps that the spec refers to. A deletion needs none."""

@@ -238,7 +238,7 @@ class Scheduler:
 
         def progress(text: str) -> None:
             if text:
-                self.progress[action.queue] = text
+                self.progress[action.queue] = observer.mask.text(text)
             else:
                 self.progress.pop(action.queue, None)
 

@@ -15,6 +15,7 @@ from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import File, Job, JobResult
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
+from sealcluster.core.redact import decode_log
 from sealcluster.host import packages, transfer
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.inspection import inspection_script, parse_inspection
@@ -24,7 +25,6 @@ from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS, Uplink
 from sealcluster.ssh.channel import Clock
 from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.pool import Pool
-from sealcluster.ssh.redact import decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
 from sealcluster.ssh.tunnel import open_tunnel
 

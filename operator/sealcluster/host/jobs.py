@@ -15,11 +15,11 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, ReleaseHost, Value, is_repeatable, secrets_of, unit_of
 from sealcluster.core.ports import Fence
+from sealcluster.core.redact import Redactor, decode_log, decode_printable
 from sealcluster.host.operations import SHARED, JobFiles, recipe
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, sections, unclaimed
 from sealcluster.host.scripts import STRICT, Layout, assemble, nonce, program
 from sealcluster.ssh.connection import Connection
-from sealcluster.ssh.redact import Redactor, decode_log, decode_printable
 
 WORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:@+-]*")
 """Allowed form of step names, digests and cluster ids: they are single words in the journal."""

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import JobResult, Value, words
+from sealcluster.core.redact import decode_log
 from sealcluster.host.jobs import masked
 from sealcluster.host.scripts import Layout, program
 from sealcluster.ssh.connection import Connection
-from sealcluster.ssh.redact import decode_log
 
 TIMEOUT = 900.0
 

@@ -15,6 +15,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TransientError
 from sealcluster.core.ops import File, JobResult
 from sealcluster.core.ports import Database, Fence, OnStored
+from sealcluster.core.redact import decode_log, decode_printable
 from sealcluster.host.host_records import is_digest
 from sealcluster.host.linux import number
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, text, unclaimed
@@ -23,7 +24,6 @@ from sealcluster.host.uplink import FAR_UPLOADS, Uplink
 from sealcluster.host.upload import Upload
 from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import Connection
-from sealcluster.ssh.redact import decode_log, decode_printable
 
 LONGEST_READ = 3600.0
 """Seconds within which a snapshot must be read."""

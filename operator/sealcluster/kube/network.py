@@ -11,9 +11,9 @@ from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.errors import SealError
 from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
 from sealcluster.core.objects import Object, PodProblem, condition, printable
+from sealcluster.core.redact import Redactor
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, EVENTS, NETWORK_POLICIES, PODS, SERVICES
-from sealcluster.ssh.redact import Redactor
 
 log = logging.getLogger(__name__)
 

@@ -54,7 +54,7 @@ from sealcluster.rules.add_ons.order import (
     wait_for_unreachable_runner,
 )
 from sealcluster.rules.add_ons.sealos_images import find_sealos_call, installs_tool
-from sealcluster.rules.add_ons.state import Need, Verdict, has_returned, is_left_alone, judge_add_on
+from sealcluster.rules.add_ons.state import Need, Verdict, has_returned, is_left_alone, judge_add_on, lacks_values
 from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd.restore import before_restore
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
@@ -129,7 +129,8 @@ class ApplicationImages(Phase):
                 actions.append(step.action)
             if step.blocks_later:
                 blocking[image.name] = step.action
-        unfinished = len(problems) + sum(not action.housekeeping for action in actions)
+        held = sum(lacks_values(view, image.name) for image in images)
+        unfinished = held + len(problems) + sum(not action.housekeeping for action in actions)
         return PhasePlan(tuple(actions), tuple(problems), done=len(images) - unfinished, total=len(images))
 
     def _wait_for_earlier_change(self, view: ClusterView, image: ImageInfo, earlier: Mapping[str, Action | None]) -> Wait | None:
@@ -145,6 +146,8 @@ class ApplicationImages(Phase):
             return _Step(Action(self.name, RESUME, why="its entry is back", subject=image.name, housekeeping=True))
         if is_left_alone(view, image.name):
             return _Step()
+        if lacks_values(view, image.name):
+            return _Step(blocks_later=image.name not in view.state.guests)
         if not _lacks_referenced_configs(view):
             check_application(view, image)
         if is_add_on(view.spec, image):

@@ -92,7 +92,7 @@ def saving_keys(view: ClusterView) -> bool:
     """
     if not keys_awaiting_backup(view):
         return False
-    if view.spec.paused or view.problems or view.state.restore.running:
+    if view.spec.paused or any(problem.cluster for problem in view.problems) or view.state.restore.running:
         return False
     if not backups_finished(view):
         return True

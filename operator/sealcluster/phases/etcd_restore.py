@@ -237,7 +237,7 @@ def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
 
 def _images_are_being_pulled(view: ClusterView) -> bool:
     """Return whether the spec's cluster images are not there yet, and nothing is known to prevent their pull."""
-    if view.images or not view.spec.images or view.problems:
+    if view.images or not view.spec.images or any(problem.cluster for problem in view.problems):
         return False
     return not any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
 

@@ -64,7 +64,7 @@ def known_rootfs_digest(view: ClusterView, host: HostView) -> str:
     """Return `rootfs_digest`, or an empty digest while the host's files cannot be rendered."""
     if host.spec is None or view.pki is None:
         return ""
-    lacks_referenced_configs = any(place not in view.config_texts for place in view.spec.referenced_texts())
+    lacks_referenced_configs = any(place not in view.config_texts for place in view.spec.referenced_texts(values=False))
     if lacks_referenced_configs:
         return ""
     try:

@@ -13,6 +13,7 @@ from typing import cast
 import asyncssh
 
 from sealcluster.core.ports import Bastion, HostTarget
+from sealcluster.core.redact import Redactor, decode_log
 from sealcluster.ssh.channel import STDERR_LIMIT, Channel, Clock, TooMuchOutput
 from sealcluster.ssh.command import PATH, Become, Command, compose, compose_spare, script_line
 from sealcluster.ssh.errors import (
@@ -25,7 +26,6 @@ from sealcluster.ssh.errors import (
     unreachable,
 )
 from sealcluster.ssh.link import Link
-from sealcluster.ssh.redact import Redactor, decode_log
 from sealcluster.ssh.settings import SshCounters, SshSettings
 from sealcluster.ssh.spare_shells import Shell, SpareShells
 

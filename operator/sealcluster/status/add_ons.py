@@ -32,7 +32,7 @@ def network_add_on_starts(view: ClusterView, plans: Mapping[str, PhasePlan]) -> 
 
 
 def _verdict(view: ClusterView, plan: PhasePlan, image: ImageInfo) -> Verdict:
-    problems = [problem for problem in plan.problems if problem.subject == image.name]
+    problems = [problem for problem in (*view.problems, *plan.problems) if problem.subject == image.name]
     keys = (action.key for action in plan.actions if action.subject == image.name)
     problems += [view.failures[key].problem for key in keys if key in view.failures]
     if problems:

@@ -191,3 +191,16 @@ def test_a_custom_resource_that_is_not_ready_ends_ready():
         await sim.settled(2 * MINUTE)
 
     simulate_with([], scenario)
+
+
+def test_a_custom_resource_that_reports_another_condition_first_is_not_ready_at_once():
+    async def scenario(sim):
+        initialized = {**ORDERS, "status": {"conditions": [{"type": "Initialized", "status": "True"}]}}
+        push_manifests(sim, ref("db"), [KIND, initialized])
+        sim.submit(having(entry("db")))
+        report = await sim.until(lambda r: "db" in r.view.cluster.add_ons and r.view.cluster.add_ons["db"].silent, SOON)
+        assert not report.ready
+        api(sim).apply({**ORDERS, "status": {"conditions": [{"type": "Ready", "status": "False", "message": "no instance"}]}})
+        assert not (await sim.until(lambda r: r.ready or "no instance" in str(r.add_ons), SOON)).ready
+
+    simulate_with([], scenario)

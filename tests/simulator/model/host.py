@@ -17,11 +17,11 @@ from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import Outcome
 from sealcluster.core.ops import Claim, CleanHost, File, Job, JobResult, PutFiles, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, OnStored
+from sealcluster.core.redact import Redactor
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
 from sealcluster.host.output import managed_by_another
 from sealcluster.rules.distribute_registry import COPY_JOB
-from sealcluster.ssh.redact import Redactor
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
 from simulator.model import foreign, helm, login, observe

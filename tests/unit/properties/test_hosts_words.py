@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from sealcluster.core.errors import Fenced, SealError, TerminalError, TransientError
 from sealcluster.core.ops import Job, PutFiles
 from sealcluster.core.ports import FactsQuery, Fence
+from sealcluster.core.redact import Redactor
 from sealcluster.host import adapter as host_port
 from sealcluster.host import host_records, transfer
 from sealcluster.host.adapter import SshHost
@@ -22,7 +23,6 @@ from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
 from sealcluster.host.scripts import Layout
 from sealcluster.host.uplink import Uplink
 from sealcluster.ssh.connection import Output
-from sealcluster.ssh.redact import Redactor
 from unit.properties.strategies import as_json, deep, junk, mutated, quick
 
 GOOD = {

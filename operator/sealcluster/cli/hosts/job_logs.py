@@ -20,8 +20,8 @@ from sealcluster.cli.state.records import Records
 from sealcluster.core.authorities import keys
 from sealcluster.core.errors import SealError
 from sealcluster.core.ops import secret_values
+from sealcluster.core.redact import Redactor
 from sealcluster.pki.encryption import encryption_keys
-from sealcluster.ssh.redact import Redactor
 
 READ_TIMEOUT = 30.0
 """Seconds for reading the logs of one host once."""

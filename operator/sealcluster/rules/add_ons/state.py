@@ -49,6 +49,11 @@ def current_facts(view: ClusterView, name: str) -> AddOnFacts | None:
     return facts
 
 
+def lacks_values(view: ClusterView, name: str) -> bool:
+    """Return True if a Secret or ConfigMap with values of this add-on cannot be read."""
+    return any(problem.subject == name for problem in view.problems)
+
+
 def is_left_alone(view: ClusterView, name: str) -> bool:
     """Return True if the application was to be installed once, and that has happened."""
     entry = view.spec.image(name)
@@ -91,8 +96,9 @@ def judge_add_on(view: ClusterView, image: ImageInfo) -> Verdict:
     facts = current_facts(view, image.name)
     if facts is not None and facts.tracked:
         return Verdict(AddOnState.UNMANAGED, f"{facts.tracked}, so SealCluster changes nothing")
-    lacks_referenced_configs = any(problem.missing_text for problem in view.problems)
-    if lacks_referenced_configs:  # its desired state is unknown, so only its health is judged
+    if any(problem.missing_text for problem in view.problems) or lacks_values(
+        view, image.name
+    ):  # its desired state is unknown, so only its health is judged
         return _judge_workloads(view, image, facts, record.time)
 
     wanted = wanted_add_on(view, image.name)
@@ -131,7 +137,7 @@ def _judge_workloads(view: ClusterView, image: ImageInfo, facts: AddOnFacts | No
         return Verdict(state, facts.unready[0] + others)
     may_report = not add_on_name(image.ref)  # the custom resources of the built-in add-ons are only settings
     if facts.silent and may_report and age < REPORT_TIME:
-        return Verdict(AddOnState.STARTING, f"{facts.silent[0]} has no status yet")
+        return Verdict(AddOnState.STARTING, f"{facts.silent[0]} has not said yet whether it is ready")
     text = f"{facts.workloads} of {facts.workloads} workloads are ready" if facts.workloads else ""
     return Verdict(AddOnState.READY, "; ".join(filter(None, (text, facts.remark))))
 
