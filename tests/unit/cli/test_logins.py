@@ -30,7 +30,8 @@ SPEC = {
     "hosts": [{"name": "m1", "address": "192.0.2.11", "roles": ["control-plane"]}],
     "apiServer": API_SERVER,
 }
-ISSUER = authentication("https://login.example")
+ISSUER = "apiVersion: apiserver.config.k8s.io/v1\nkind: AuthenticationConfiguration\njwt: [{issuer: {url: https://login.example}}]\n"
+"""A file that says nothing about anonymous requests, so that tests can add that."""
 
 
 def secret(text):
