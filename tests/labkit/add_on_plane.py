@@ -27,6 +27,7 @@ from sealcluster.core.ports import PKI, ApiServer, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.executor import Executor
+from sealcluster.engine.masking import SecretMask
 from sealcluster.images.assembly.directory import build_directory
 from sealcluster.images.cluster_image import for_cluster
 from sealcluster.images.service import ImageService
@@ -55,6 +56,7 @@ class AddOnPlane:
         port = host.port()
         observer = SimpleNamespace(fence=OURS, facts={}, images={}, intermediate={}, port=lambda _: port, workload=lambda: api)
         observer.observe = lambda _: asyncio.sleep(0)
+        observer.mask = SecretMask()
         self._executor = Executor(observer, self, None, images, None)
 
     async def update(self, change) -> StateRecord:
