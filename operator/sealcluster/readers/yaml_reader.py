@@ -50,6 +50,28 @@ def load_manifests(text: str, max_size: int) -> list[Any]:
     if len(text) > max_size:
         raise LimitExceeded(f"is longer than {max_size >> 10} KiB", None)
     _check_nodes(text, max_size // NODE_SIZE)
+    try:
+        return _construct_manifests(text, max_size)
+    except yaml.composer.ComposerError as error:
+        if "duplicate anchor" not in str(error.context):
+            raise
+    return _construct_manifests(_with_unique_anchors(text), max_size)
+
+
+def _with_unique_anchors(text: str) -> str:
+    """Returns the same YAML with a name of its own for each anchor. Helm and kubectl let a later anchor replace an earlier one."""
+    events = list(yaml.parse(text, _ManifestLoader))
+    names: dict[str, str] = {}
+    for number, event in enumerate(events):
+        if not isinstance(event, yaml.NodeEvent) or event.anchor is None:
+            continue
+        if not isinstance(event, yaml.AliasEvent):
+            names[event.anchor] = f"anchor{number}"
+        event.anchor = names.get(event.anchor, "unknown")
+    return str(yaml.emit(events))
+
+
+def _construct_manifests(text: str, max_size: int) -> list[Any]:
     loader, documents = _ManifestLoader(text), []
     try:
         while loader.check_node():

@@ -41,3 +41,10 @@ def test_a_hook_may_leave_its_name_to_the_api_server():
 )
 def test_custom_resources_are_known_by_their_group(groups, is_custom):
     assert {ObjectId(f"{group}/v1", "Kind", "", "name").is_custom for group in groups} == {is_custom}
+
+
+def test_a_template_may_define_an_anchor_again_as_in_a_loop():
+    ports = "".join(f"- port: &port {number}\n  targetPort: *port\n  name: '{number}'\n" for number in (80, 443))
+    text = f"apiVersion: v1\nkind: Service\nmetadata: {{name: web}}\nports:\n{ports}"
+    (service,) = read_rendering(text, "shop", ()).objects.values()
+    assert service["ports"] == [{"port": number, "targetPort": number, "name": str(number)} for number in (80, 443)]
