@@ -130,6 +130,8 @@ class Inventory:
     """The owners that this change deletes without their dependents, and the dependents that follow one by one, by UID."""
     finished_hooks: frozenset[str] = frozenset()
     """The runs of delete hooks that have succeeded in this change."""
+    outdated: frozenset[ObjectId] = frozenset()
+    """Its own definitions that stayed as they were, because the new ones lack a stored version."""
 
     def config_map(self, name: str) -> Object:
         """Return the object that stores the inventory of the add-on with this name."""
@@ -147,6 +149,7 @@ class Inventory:
             "acknowledged": sorted(self.acknowledged),
             "doomed": {uid: astuple(key) for uid, key in self.doomed.items()},
             "finishedHooks": sorted(self.finished_hooks),
+            "outdated": sorted(map(astuple, self.outdated)),
         }
         if given := {key: value for key, value in details.items() if value}:
             data["details"] = json.dumps(given, sort_keys=True)
@@ -173,6 +176,7 @@ class Inventory:
                 acknowledged=frozenset(map(str, details.get("acknowledged", ()))),
                 doomed={uid: _object_id(key) for uid, key in details.get("doomed", {}).items()},
                 finished_hooks=frozenset(map(str, details.get("finishedHooks", ()))),
+                outdated=frozenset(map(_object_id, details.get("outdated", ()))),
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return cls()

@@ -12,6 +12,7 @@ from labkit import small_charts
 from labkit.add_on_plane import PROGRAM, PlayedJobs, add_on_plane
 from labkit.small_charts import STORAGE, chart_file, config_map, definition, hook, manifest, owned_by, workload
 from sealab.gobuild import binary
+from sealcluster.core.add_ons import Inventory, inventory_id
 from sealcluster.core.errors import JobFailed, SealError, TerminalError
 from sealcluster.core.objects import CLAIM, ObjectId
 from sealcluster.core.ports import FactsQuery
@@ -44,6 +45,19 @@ def failing_charts():
     yield chart("rolled", config_map("{{ .Values.name }}"))
 
 
+def changing_charts():
+    yield chart("scaled", **from_values("apps/v1", "StatefulSet"))
+    role = manifest("rbac.authorization.k8s.io/v1", "ClusterRole", "repaired")
+    yield chart("repaired", password(RANDOM), config_map("settings"), role, hook("check", "post-upgrade"))
+    yield chart("refilled", password(LOOKED_UP), config_map("settings"), hook("check", "post-upgrade"))
+    for number in (1, 2):
+        kind = definition("Map", group="stored.example")
+        versions = [{**each, "served": True, "storage": each["name"] == f"v{number}"} for each in kind["spec"]["versions"][:number]]
+        kind["spec"]["versions"] = versions
+        files = {"Chart.yaml": chart_file("stored", f"{number}.0.0"), "crds/a.yaml": [kind]}
+        yield chart("stored", config_map("settings", version=f"v{number}"), hook("check", "pre-upgrade"), **files)
+
+
 def chart(name, *objects, **files):
     return {"Chart.yaml": chart_file(name), "templates/all.yaml": list(objects), **files}
 
@@ -71,7 +85,7 @@ def all_charts():
 @pytest.fixture(scope="module")
 def charts(tmp_path_factory):
     folder = tmp_path_factory.mktemp("charts")
-    small_charts.write_repository(folder, [*all_charts(), *failing_charts()])
+    small_charts.write_repository(folder, [*all_charts(), *failing_charts(), *changing_charts()])
     return folder
 
 
@@ -284,3 +298,60 @@ async def test_a_release_stays_ours_after_a_rollback_by_hand_and_failed_attempts
             await apply(cluster, "rolled", {"name": "WRONG"})
     await apply(cluster, "rolled", {"name": "better"})
     assert await cluster.api.find_object(ObjectId("v1", "ConfigMap", "rolled", "better"))
+
+
+async def test_a_failed_upgrade_can_be_undone_although_its_definition_stores_a_new_version(cluster, jobs):
+    await apply(cluster, "stored")
+    await cluster.want_chart("stored", "2.0.0")
+    jobs.failing = {"check"}
+    with pytest.raises(JobFailed):
+        await cluster.apply("stored")
+    jobs.failing = set()
+    await cluster.want_chart("stored", "1.0.0")
+    details = (await cluster.preview("stored")).actions[0].details
+    await cluster.apply("stored")
+    assert details == ("leaves CustomResourceDefinition maps.stored.example as it is: the new one lacks the stored version v2",)
+    inventory = Inventory.read(await cluster.api.find_object(inventory_id("stored")))
+    assert [key.name for key in inventory.outdated & inventory.objects] == ["maps.stored.example"]
+
+
+# --- what Helm would do to things that others have changed ---
+async def test_helm_resets_no_number_of_pods_at_the_cost_of_claims(cluster):
+    policy = {"persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}, "podManagementPolicy": "Parallel"}
+    spec = workload("StatefulSet", "db", volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": STORAGE}], **policy)["spec"]
+    await apply(cluster, "scaled", {"spec": {**spec, "replicas": 1}})
+    key, claim = ObjectId("apps/v1", "StatefulSet", "scaled", "db"), ObjectId("v1", CLAIM, "scaled", "data-db-1")
+    scale = [binary("kubectl"), "scale", "statefulset/db", "--replicas=2", "-n", "scaled", "--kubeconfig"]
+    await asyncio.to_thread(subprocess.run, [*scale, cluster.host.file("/etc/kubernetes/admin.conf")], check=True)
+    await eventually(lambda: cluster.api.find_object(claim), "the second claim")
+    with pytest.raises(TerminalError, match="data-db-1 is deleted because"):
+        await apply(cluster, "scaled", {"spec": spec})
+    assert (await cluster.api.find_object(key))["spec"]["replicas"] == 2
+
+
+async def delete(cluster, key):
+    await cluster.api.delete_object(key, (await cluster.api.find_object(key))["metadata"]["uid"])
+
+
+async def test_a_repair_generates_no_new_password(cluster, jobs):
+    await apply(cluster, "repaired")
+    first = await password_of(cluster, "repaired")
+    deleted = [ObjectId("v1", "ConfigMap", "repaired", "settings"), ObjectId("rbac.authorization.k8s.io/v1", "ClusterRole", "", "repaired")]
+    for key in deleted:
+        await delete(cluster, key)
+    await cluster.apply("repaired")
+    assert await password_of(cluster, "repaired") == first
+    assert all([await cluster.api.find_object(key) for key in deleted])
+    await apply(cluster, "repaired", {"a": 1})  # Helm accepts the objects as its own
+    assert jobs.ran == ["check"]
+
+
+async def test_a_repair_brings_a_deleted_password_back_and_otherwise_runs_the_hooks(cluster, jobs):
+    await apply(cluster, "refilled")
+    first = await password_of(cluster, "refilled")
+    await delete(cluster, ObjectId("v1", "Secret", "refilled", "password"))
+    await cluster.apply("refilled")
+    assert (await password_of(cluster, "refilled"), jobs.ran) == (first, [])
+    await delete(cluster, ObjectId("v1", "ConfigMap", "refilled", "settings"))
+    await cluster.apply("refilled")
+    assert (await password_of(cluster, "refilled"), jobs.ran) == (first, ["check"])

@@ -44,9 +44,9 @@ class AddOnObjects:
     async def apply_all(self, manifests: Sequence[Object]) -> None:
         """Apply the objects one after another, each with the annotation that names this add-on."""
         for manifest in manifests:
-            await self._apply(merged(manifest, {"metadata": {"annotations": {ADD_ON: self.name}}}))
+            await self.apply(merged(manifest, {"metadata": {"annotations": {ADD_ON: self.name}}}))
 
-    async def _apply(self, manifest: Object) -> None:
+    async def apply(self, manifest: Object) -> None:
         """Apply an object, and retry for a while: its kind may be new, and a webhook may not answer yet."""
         await self._wait(lambda: _passing_obstacle(self.api.apply_object(manifest)))
 
@@ -87,8 +87,7 @@ class AddOnObjects:
         """Delete the objects of one stage with their dependents, except the spared ones."""
         custom = (each for each in deletion.collected if ObjectId.of(each).is_custom)
         named = {uid_of(each) for each in (*deletion.roots, *deletion.orphaned, *custom)}
-        going = (*deletion.roots, *deletion.collected)
-        objects = [each for each in going if uid_of(each) in named and Stage.of(each) is stage]
+        objects = [each for each in deletion.going if uid_of(each) in named and Stage.of(each) is stage]
         for found in objects:
             orphans = uid_of(found) in deletion.orphaning
             await self.api.delete_object(ObjectId.of(found), uid_of(found), orphan=orphans)
@@ -97,7 +96,7 @@ class AddOnObjects:
         if stage is Stage.CUSTOM:
             await self._wait_until_gone(objects)
         if stage is Stage.WORKLOAD:
-            await self._poll(lambda: self._reason_not_gone(each for each in going if each["kind"] == "Pod"), POD_PATIENCE)
+            await self._poll(lambda: self._reason_not_gone(each for each in deletion.going if each["kind"] == "Pod"), POD_PATIENCE)
 
     async def _wait_until_gone(self, objects: Sequence[Object]) -> None:
         await self._wait(lambda: self._reason_not_gone(objects), PATIENCE)
@@ -124,7 +123,7 @@ class AddOnObjects:
             is_kept = found is not None and holds_data(hook.id)
             if not is_started and not is_kept:
                 await self._delete_hook(hook)
-                await self._apply(merged(_lasting(hook.manifest), {"metadata": {"annotations": {HOOK_RUN: run}}}))
+                await self.apply(merged(_lasting(hook.manifest), {"metadata": {"annotations": {HOOK_RUN: run}}}))
             await self._wait_for_hook(hook)
 
     async def tidy_hooks(self, hooks: Sequence[Hook]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import shlex
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
@@ -19,11 +20,14 @@ from sealcluster.phases.base import Executor
 from sealcluster.render.helm import failure_in, read_rendering, read_revision, split_definitions
 from sealcluster.render.manifests import defined_apis, objects_in
 from sealcluster.render.part_files import chart_definitions, may_hold_definitions
+from sealcluster.rules.add_ons.around_helm import repair_from_records
 from sealcluster.rules.add_ons.change import Change, compute_change, needs_dependents
 from sealcluster.rules.add_ons.consent import describe, is_default_class, refusals
 from sealcluster.rules.add_ons.inputs import AddOn, chart_values, wanted_add_on
 from sealcluster.rules.add_ons.survey import Survey
 from sealcluster.rules.names import running_job
+
+log = logging.getLogger(__name__)
 
 _PARALLEL = 8
 _LARGEST_PART = 64 << 20
@@ -53,7 +57,10 @@ class Surveyor:
         is_helm_running = bool(self.host) and bool(running_job(self.view.hosts[self.host], add_on_job(self.name)))
         survey = Survey(self.name, inventories, releases, is_removal=entry.is_removed, is_helm_running=is_helm_running)
         if not entry.is_removed:
-            survey = await self._with_wanted(survey, wanted_add_on(self.view, self.name))
+            add_on = wanted_add_on(self.view, self.name)
+            survey = await self._with_wanted(survey, add_on)
+            if survey.inventory.digest == add_on.digest:
+                survey = repair_from_records(survey)
         change = await self.change_after(survey)
         classes: list[Object] = []
         if any(map(is_default_class, survey.wanted.values())):
@@ -74,6 +81,8 @@ class Surveyor:
         entry = self.view.spec.image(self.name)
         assert entry is not None
         survey = replace(survey, existing=await read_objects(api, survey.concerned, survey.lasting_custom_resources))
+        if survey.doubtful_hooks:
+            survey = replace(survey, hooks_of_others=await _hooks_of_others(api, survey))
         if needs_dependents(entry, survey):
             survey = replace(survey, dependents=await api.dependents())
         return compute_change(self.view.spec, entry, survey)
@@ -214,6 +223,21 @@ async def read_releases(api: Workload, releases: Iterable[ReleaseId]) -> dict[Re
         records = await api.list_objects("v1", "Secret", namespace, f"owner=helm,name={name}")
         revisions = [await asyncio.to_thread(read_revision, record) for record in records]
         found[namespace, name] = Release(tuple(sorted(revisions, key=lambda revision: revision.number)))
+    return found
+
+
+async def _hooks_of_others(api: Workload, survey: Survey) -> dict[ObjectId, ReleaseId]:
+    """Return the hooks of the other releases in the namespaces of the survey's doubtful hooks."""
+    found: dict[ObjectId, ReleaseId] = {}
+    for namespace in sorted({key.namespace for key in survey.doubtful_hooks}):
+        for record in await api.list_objects("v1", "Secret", namespace, "owner=helm,status in (deployed,failed)"):
+            try:
+                revision = await asyncio.to_thread(read_revision, record)
+            except TerminalError as error:  # the damaged record of another release must not hold this add-on
+                log.warning("%s", error)
+                continue
+            release = namespace, record["metadata"]["labels"].get("name", "")
+            found |= {hook.id: release for hook in revision.hooks}
     return found
 
 

@@ -24,7 +24,13 @@ from sealcluster.phases.steps.add_on_objects import AddOnObjects
 from sealcluster.phases.steps.add_on_survey import Surveyor, read_objects, read_releases
 from sealcluster.render.helm import failure_in
 from sealcluster.render.manifests import WEBHOOKS, stages
-from sealcluster.rules.add_ons.around_helm import corrections, corrections_before_helm, endangered_by_helm, with_versions_in_use
+from sealcluster.rules.add_ons.around_helm import (
+    corrections,
+    corrections_before_helm,
+    endangered_by_helm,
+    recreated_objects,
+    with_versions_in_use,
+)
 from sealcluster.rules.add_ons.change import Change, is_listed_by_owner
 from sealcluster.rules.add_ons.consent import former_installations, refusals
 from sealcluster.rules.add_ons.deletion import Stage
@@ -69,16 +75,17 @@ class AddOnChange:
         await self._install(change, add_on)
 
         releases = await read_releases(self._objects.api, during.releases)
-        objects = frozenset(change.applied).union(*(releases[key].deployed for key in survey.charts))
+        objects = frozenset(change.applied).union(change.outdated, *(releases[key].deployed for key in survey.charts))
         if change.deletion.roots or survey.ending_releases or not objects.issuperset(survey.templated):
             await self._prune(await self._rest_of(change, during, releases), during)
         after = Inventory(
             add_on.digest,
             objects,
             frozenset(survey.charts),
-            describes_releases=True,
+            describes_releases=during.describes_releases or not survey.is_from_records,
             source=source_of(change.entry.ref),
             shared=frozenset(change.left),
+            outdated=frozenset(change.outdated),
             hooks=frozenset(hook.id for chart in survey.charts.values() for hook in chart.hooks),
             beside=tuple(former_installations(self._view, change)),
             took_all=change.entry.take_over is TakeOver.ALL,
@@ -93,13 +100,16 @@ class AddOnChange:
             await self._objects.api.delete_object(inventory_id(self._name), uid_of(stored))
 
     async def _begin(self, change: Change) -> Inventory:
-        """Store and return the inventory of a change that is under way: no digest, and both the old and the new objects."""
+        """Store and return the inventory of a change that is under way: no digest, and both the old and the new objects.
+
+        A repair from the records keeps the digest, so that its next attempt does not run Helm either.
+        """
         survey = change.survey
         before = survey.inventory
         own = (release for key, release in survey.releases.items() if survey.owner_of_release(key) == survey.itself)
         during = replace(
             before,
-            digest="",
+            digest=before.digest if survey.is_from_records else "",
             objects=survey.former.union(survey.wanted).difference(change.left),
             releases=before.releases.union(survey.charts),
             describes_releases=before.describes_releases or not before.releases,
@@ -161,6 +171,10 @@ class AddOnChange:
     async def _install_charts(self, change: Change, add_on: AddOn) -> None:
         """Run Helm, with what it must not delete out of its reach, and with the patches that it would miss."""
         survey = change.survey
+        if survey.is_from_records:
+            for manifest in recreated_objects(change):
+                await self._objects.apply(manifest)
+            return
         shielded = await self._shield_from_helm(change)
         for key, patch in corrections_before_helm(survey).items():
             await self._objects.patch_if_admitted(survey.existing[key], patch)
@@ -203,7 +217,9 @@ class AddOnChange:
             endangered = endangered_by_helm(change, release, present, claims)
             for key, found in present.items():
                 is_kept = annotation(found, helm.POLICY) == helm.KEEP
-                if not is_kept and holds_data(key):
+                has_lost_policy = found in survey.kept_by_charts and ObjectId.of(found) in change.kept
+                is_kept_for_good = holds_data(key) or has_lost_policy
+                if not is_kept and is_kept_for_good:
                     await self._objects.annotate(found, {helm.POLICY: helm.KEEP})
                 elif annotation(found, SHIELDED) or (key in endangered and not is_kept):
                     await self._objects.annotate(found, {helm.POLICY: helm.KEEP, SHIELDED: "true"})

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
-from sealcluster.core.helm import Release, ReleaseId
+from sealcluster.core.add_ons import may_vanish
+from sealcluster.core.helm import MANAGED_BY, RELEASE_NAME, RELEASE_NAMESPACE, Release, ReleaseId, Rendering, hooks_at
 from sealcluster.core.objects import DEFINITION, Object, ObjectId, ObjectSet, field_at, owner_references, uid_of
-from sealcluster.render.manifests import defined_apis, merged
+from sealcluster.render.manifests import defined_apis, merged, stages
 from sealcluster.rules.add_ons.change import Change
+from sealcluster.rules.add_ons.deletion import controller_finalizers
 from sealcluster.rules.add_ons.survey import Survey
 
 
@@ -21,10 +24,49 @@ def endangered_by_helm(change: Change, release: ReleaseId, present: Mapping[Obje
     if not change.survey.is_exact:
         return set(present)
     may_go = set(map(uid_of, change.deletion.roots)) - change.deletion.orphaning
+    if any(map(controller_finalizers, change.deletion.going)):  # Helm would delete their controller at the same time
+        may_go = set()
     staying = ObjectSet(change.survey.charts[release].objects)
     owners = {owner["uid"] for claim in claims for owner in owner_references(claim)}
     dropped = {key for key, found in present.items() if found not in staying and uid_of(found) not in may_go}
     return dropped | {key for key, found in present.items() if uid_of(found) in owners and not key.is_custom}
+
+
+def repair_from_records(survey: Survey) -> Survey:
+    """Return the survey of a repair with the deployed revisions as its charts, if Helm would change one of their Secrets.
+
+    Many charts generate a password in each run, and nobody has asked for a new one.
+    """
+    releases = {key: survey.releases[key] for key in survey.charts}
+    for key, release in releases.items():
+        is_settled = bool(release.deployed) and not release.unfinished
+        if not is_settled or survey.owner_of_release(key) != survey.itself:
+            return survey
+    charts = {key: Rendering(each.deployed, each.revisions[-1].hooks, survey.charts[key].definitions) for key, each in releases.items()}
+    if all(_secrets(chart).items() <= _secrets(survey.charts[key]).items() for key, chart in charts.items()):
+        return survey
+    recorded = replace(survey, charts=charts, is_from_records=True)
+    has_all_objects = all(map(ObjectSet(recorded.wanted).names, survey.inventory.objects))  # not after a rollback by hand
+    return recorded if has_all_objects else survey
+
+
+def _secrets(chart: Rendering) -> dict[ObjectId, tuple[object, object]]:
+    """Return the content of each Secret that an upgrade writes."""
+    hooks = {hook.id: hook.manifest for hook in hooks_at(chart.hooks, "pre-upgrade", "post-upgrade")}
+    return {key: (each.get("data"), each.get("stringData")) for key, each in {**hooks, **chart.objects}.items() if key.kind == "Secret"}
+
+
+def recreated_objects(change: Change) -> list[Object]:
+    """Return the manifests that a repair from the records writes in place of Helm, with Helm's marks."""
+    survey = change.survey
+    needed = {*change.created, *(each.key for each in change.takeovers)}
+    manifests = []
+    for key, (namespace, name) in survey.templated.items():
+        if key in needed and not may_vanish(key):
+            marks = {"annotations": {RELEASE_NAMESPACE: namespace, RELEASE_NAME: name}, "labels": {MANAGED_BY: "Helm"}}
+            manifests.append(merged(survey.wanted[key], {"metadata": marks}))
+    staged = stages(manifests)
+    return [*staged.definitions, *staged.ordinary, *staged.custom]
 
 
 def with_versions_in_use(survey: Survey, definition: Object) -> Object:

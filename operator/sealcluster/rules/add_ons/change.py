@@ -18,10 +18,12 @@ from sealcluster.core.objects import (
     ObjectId,
     ObjectSet,
     annotation,
+    field_at,
     owner_references,
     printable,
     uid_of,
 )
+from sealcluster.render.manifests import defined_apis
 from sealcluster.rules.add_ons.deletion import (
     Deletion,
     claims_of,
@@ -63,6 +65,8 @@ class Change:
     takeovers: tuple[Takeover, ...] = ()
     left: Mapping[ObjectId, Owner] = field(default_factory=dict)
     """Definitions and namespaces of others, which the add-on uses as they are."""
+    outdated: Mapping[ObjectId, str] = field(default_factory=dict)
+    """Its own definitions that stay as they are, each with a stored version that the new one lacks."""
     deletion: Deletion = field(default_factory=Deletion)
     kept: tuple[ObjectId, ...] = ()
     """What it no longer wants, and what stays all the same."""
@@ -72,7 +76,8 @@ class Change:
     @property
     def applied(self) -> dict[ObjectId, Object]:
         """The objects that SealCluster applies itself, without Helm."""
-        return {key: each for key, each in {**self.survey.bundled, **self.survey.manifests}.items() if key not in self.left}
+        skipped = {*self.left, *self.outdated}
+        return {key: each for key, each in {**self.survey.bundled, **self.survey.manifests}.items() if key not in skipped}
 
 
 def compute_change(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -> Change:
@@ -86,19 +91,21 @@ def compute_change(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -
 
     def must_stay(dependent: Object) -> bool:
         # An operator may copy the annotations of our object to those that it makes, so only another mark counts.
-        return dependent in wanted or _is_to_be_kept(dependent) or survey.owner(dependent) not in (*owners, Owner())
+        return dependent in wanted or _is_to_be_kept(survey, dependent) or survey.owner(dependent) not in (*owners, Owner())
 
     unwanted = [found for key, found in _unwanted(survey).items() if survey.owner(found, key) in owners]
     begun = [found for found in _begun(survey) if not must_stay(found)]
-    roots = [found for found in unwanted if not _is_protected(found)]
+    protected = {ObjectId.of(found) for found in unwanted if _is_protected(survey, found)}
+    roots = [found for found in unwanted if ObjectId.of(found) not in protected]
     deletion = plan_deletion([*roots, *begun], survey.dependents, must_stay)
-    kept = {ObjectId.of(found) for found in (*filter(_is_protected, unwanted), *deletion.spared)}
+    kept = protected.union(map(ObjectId.of, deletion.spared))
     for found in deletion.roots:
         kept.update(ObjectId.of(claim) for _, claim in claims_of(found, survey.dependents))
     created = tuple(sorted(survey.wanted.keys() - survey.existing.keys()))
 
     losses = deleted_data(entry, survey, deletion, must_stay) | abandoned_data(survey, unwanted, deletion, created)
-    return Change(entry, survey, frozenset(), created, takeovers, left, deletion, tuple(sorted(kept)), losses)
+    outdated = {key: version for key, version in _outdated_definitions(survey) if key not in left}
+    return Change(entry, survey, frozenset(), created, takeovers, left, outdated, deletion, tuple(sorted(kept)), losses)
 
 
 def needs_dependents(entry: ClusterImage, survey: Survey) -> bool:
@@ -120,13 +127,26 @@ def _unwanted(survey: Survey) -> dict[ObjectId, Object]:
     return {key: found for key, found in survey.existing.items() if key in survey.former and found not in wanted}
 
 
-def _is_to_be_kept(found: Object) -> bool:
+def _outdated_definitions(survey: Survey) -> Iterator[tuple[ObjectId, str]]:
+    """Yield each definition that Kubernetes refuses because it lacks a stored version, if the present one serves all that it does."""
+    for key, manifest in {**survey.bundled, **survey.manifests}.items():
+        if key.kind != DEFINITION or key not in survey.existing:
+            continue
+        found = survey.existing[key]
+        versions = [field_at(each, "name") for each in field_at(manifest, "spec", "versions") or ()]
+        lacking = [name for name in field_at(found, "status", "storedVersions") or () if name not in versions]
+        if lacking and defined_apis([manifest]) <= defined_apis([found]):
+            yield key, printable(lacking[0])
+
+
+def _is_to_be_kept(survey: Survey, found: Object) -> bool:
     """Return True if the object's chart or a person has asked to keep it."""
-    return annotation(found, POLICY) == KEEP and not annotation(found, SHIELDED)
+    is_marked = annotation(found, POLICY) == KEEP and not annotation(found, SHIELDED)
+    return is_marked or found in survey.kept_by_charts
 
 
-def _is_protected(found: Object) -> bool:
-    return _is_to_be_kept(found) or holds_data(ObjectId.of(found))
+def _is_protected(survey: Survey, found: Object) -> bool:
+    return _is_to_be_kept(survey, found) or holds_data(ObjectId.of(found))
 
 
 # --- owners ----------------------------------------------------------------------------------------------------------

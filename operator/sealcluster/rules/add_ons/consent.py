@@ -30,6 +30,7 @@ def describe(view: ClusterView, change: Change) -> Iterator[str]:
         resets = f", and resets {', '.join(takeover.resets)}" if takeover.resets else ""
         yield f"takes over {_with_owner(takeover)}{resets}"
     yield from (f"leaves {key} as it is: it belongs to {owner}" for key, owner in change.left.items())
+    yield from (f"leaves {key} as it is: the new one lacks the stored version {version}" for key, version in change.outdated.items())
     yield from (f"uninstalls {release_text(key)}" for key in change.survey.ending_releases)
     verb = {DeleteHooks.RUN: "runs", DeleteHooks.SKIP: "skips", None: "has"}[change.entry.delete_hooks]
     yield from (f"{verb} the delete hook {hook.id}" for hook in change.survey.delete_hooks)

@@ -53,9 +53,14 @@ class Deletion:
     """
 
     @property
+    def going(self) -> tuple[Object, ...]:
+        """All objects that are deleted."""
+        return *self.roots, *self.collected
+
+    @property
     def owners_of_spared(self) -> list[Object]:
         """The objects in `orphaning`."""
-        return [each for each in (*self.roots, *self.collected) if uid_of(each) in self.orphaning]
+        return [each for each in self.going if uid_of(each) in self.orphaning]
 
     @property
     def orphaned(self) -> list[Object]:
@@ -107,12 +112,16 @@ def deletes_claims_when_scaled(manifest: Object, found: Object) -> bool:
     return bool(manifest["kind"] == "StatefulSet" and "Delete" in (wanted, present))
 
 
-def claims_lost_by_scaling(manifest: Object, found: Object, dependents: Sequence[Object]) -> list[Object]:
-    """Return the claims of the pods that the StatefulSet `found` has, and will not have with this manifest."""
+def claims_lost_by_scaling(manifest: Object, found: Object, recorded: Sequence[Object], dependents: Sequence[Object]) -> list[Object]:
+    """Return the claims of the pods that the StatefulSet `found` has, and will not have with this manifest.
+
+    Helm removes a number of replicas that only its `recorded` manifests have, whoever has set the present one.
+    """
     present = _ordinals(found, found["spec"].get("replicas", 1))
     replicas = field_at(manifest, "spec", "replicas")
     if not isinstance(replicas, int):
-        replicas = 1 if _we_set_replicas(found) else len(present)
+        was_recorded = any(field_at(each, "spec", "replicas") is not None for each in recorded)
+        replicas = 1 if was_recorded or _we_set_replicas(found) else len(present)
     staying = _ordinals(manifest, replicas)
     return [claim for ordinal, claim in claims_of(found, dependents) if ordinal in present and ordinal not in staying]
 

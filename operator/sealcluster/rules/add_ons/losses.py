@@ -34,7 +34,8 @@ _STATEFUL_KINDS = (CLAIM, "Secret", "StatefulSet")
 def deleted_data(entry: ClusterImage, survey: Survey, deletion: Deletion, must_stay: Callable[[Object], bool]) -> dict[str, str]:
     """Return what Helm or a controller will or may delete in consequence of the change."""
     replaced = plan_deletion([survey.existing[hook.id] for hook in replacing_hooks(entry, survey)], survey.dependents, must_stay)
-    return dict([*_losses(survey, deletion, replaced), *_unforeseeable(survey, deletion), *_new_keys(entry, survey)])
+    possible = [*_finalized(survey, deletion, replaced), *_unforeseeable(survey, deletion), *_new_keys(entry, survey)]
+    return dict([*possible, *_losses(survey, replaced)])  # the sentence about a certain loss wins
 
 
 def abandoned_data(survey: Survey, unwanted: list[Object], deletion: Deletion, created: tuple[ObjectId, ...]) -> dict[str, str]:
@@ -59,15 +60,19 @@ def scaled_sets(survey: Survey) -> list[ObjectId]:
     ]
 
 
-def _losses(survey: Survey, deletion: Deletion, replaced: Deletion) -> Iterator[tuple[str, str]]:
+def _losses(survey: Survey, replaced: Deletion) -> Iterator[tuple[str, str]]:
     """Yield a UID and a sentence for each thing that Helm or a controller deletes, whatever we do."""
     with_data = (found for found in replaced.roots if holds_data(ObjectId.of(found)))
     for found in (*with_data, *replaced.spared):
         yield uid_of(found), f"{ObjectId.of(found)} is deleted when a hook of the chart is created again"
     for key in scaled_sets(survey):
-        for claim in claims_lost_by_scaling(survey.wanted[key], survey.existing[key], survey.dependents):
+        for claim in claims_lost_by_scaling(survey.wanted[key], survey.existing[key], survey.recorded(key), survey.dependents):
             yield uid_of(claim), f"{ObjectId.of(claim)} is deleted because {key} gets fewer pods"
-    for found in (*deletion.roots, *deletion.collected):
+
+
+def _finalized(survey: Survey, *deletions: Deletion) -> Iterator[tuple[str, str]]:
+    """Yield a loss for each claim that the finalizer of a deleted object may delete."""
+    for found in (each for deletion in deletions for each in deletion.going):
         if finalizers := controller_finalizers(found):
             cause = f"the finalizer {printable(finalizers[0])} of {ObjectId.of(found)}"
             for claim in claims_at_risk(found, survey.dependents):

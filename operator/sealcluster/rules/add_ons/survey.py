@@ -8,8 +8,8 @@ from functools import cached_property
 from typing import Any
 
 from sealcluster.core.add_ons import ADD_ON, Inventory, holds_data
-from sealcluster.core.helm import HOOK, POST_DELETE, PRE_DELETE, Hook, Release, ReleaseId, Rendering, hooks_at, release_of
-from sealcluster.core.objects import Object, ObjectId, annotation, field_at, printable, tracking_tool
+from sealcluster.core.helm import HOOK, KEEP, POLICY, POST_DELETE, PRE_DELETE, Hook, Release, ReleaseId, Rendering, hooks_at, release_of
+from sealcluster.core.objects import Object, ObjectId, ObjectSet, annotation, field_at, printable, tracking_tool
 
 OUR_MANAGERS = ("sealcluster", "helm")
 """The field managers under which an add-on's objects are written."""
@@ -50,6 +50,8 @@ class Survey:
     """True if an earlier attempt has left Helm running, so that this one only waits for it."""
     is_exact: bool = True
     """False if Helm could not render a chart as it will in earnest."""
+    is_from_records: bool = False
+    """True for a repair in which Helm does not run. The charts are then its deployed revisions."""
     manifests: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
     charts: Mapping[ReleaseId, Rendering] = field(default_factory=dict)
     values: Mapping[ReleaseId, Mapping[str, Any]] = field(default_factory=dict, repr=False)
@@ -58,6 +60,8 @@ class Survey:
     """Those of the objects in `concerned` that exist."""
     dependents: tuple[Object, ...] = field(default=(), repr=False)
     """The metadata of all claims, and of all objects that name an owner. It is read only if something may be deleted."""
+    hooks_of_others: Mapping[ObjectId, ReleaseId] = field(default_factory=dict)
+    """The hooks of the other releases in the namespaces of `doubtful_hooks`."""
 
     @property
     def inventory(self) -> Inventory:
@@ -94,6 +98,17 @@ class Survey:
         """All objects that the inventory or one of the releases names."""
         return self.inventory.objects.union(*(release.objects for release in self.releases.values()))
 
+    @cached_property
+    def kept_by_charts(self) -> ObjectSet:
+        """The objects that Helm's records ask to keep. The objects themselves may have lost that annotation."""
+        revisions = (revision for release in self.releases.values() for revision in release.revisions)
+        return ObjectSet(key for each in revisions for key, manifest in each.manifests.items() if annotation(manifest, POLICY) == KEEP)
+
+    def recorded(self, key: ObjectId) -> list[Object]:
+        """Return the manifests that the deployed and the unfinished revisions have for this object."""
+        revisions = (revision for release in self.releases.values() for revision in release.revisions)
+        return [each.manifests[key] for each in revisions if key in each.manifests]
+
     @property
     def lasting_custom_resources(self) -> set[ObjectId]:
         """The custom resources that it has and still wants. Reading them may need the very webhook that a repair brings back."""
@@ -116,7 +131,7 @@ class Survey:
     def helm_hooks(self) -> list[Hook]:
         """The hooks that Helm will run."""
         hooks: list[Hook] = []
-        if self.is_helm_running:
+        if self.is_helm_running or self.is_from_records:
             return hooks
         for key, chart in self.charts.items():
             verb = "upgrade" if self.releases[key].is_installed else "install"
@@ -129,6 +144,13 @@ class Survey:
         releases = (self.releases[key] for key in self.ending_releases)
         hooks = (hook for release in releases if release.exists for hook in release.revisions[-1].hooks)
         return hooks_at(hooks, PRE_DELETE, POST_DELETE)
+
+    @cached_property
+    def doubtful_hooks(self) -> set[ObjectId]:
+        """The existing objects of hooks that none of its revisions names, and that some run of Helm has left."""
+        revisions = (revision for release in self.releases.values() for revision in release.revisions)
+        recorded = {hook.id for revision in revisions for hook in revision.hooks}
+        return {hook.id for hook in self.helm_hooks if annotation(self.existing.get(hook.id, {}), HOOK)} - recorded
 
     @property
     def concerned(self) -> frozenset[ObjectId]:
@@ -170,12 +192,13 @@ class Survey:
         owner = self.owner(found)
         if owner != Owner() or not annotation(found, HOOK):
             return owner
-        revisions = (revision for release in self.releases.values() for revision in release.revisions)
-        if any(each.id == hook.id for revision in revisions for each in revision.hooks):
+        if hook.id not in self.doubtful_hooks:
             return self.itself
         for name, inventory in self.inventories.items():
             if hook.id in inventory.hooks:
                 return Owner(entry=name)
+        if hook.id in self.hooks_of_others:
+            return self.owner_of_release(self.hooks_of_others[hook.id])
         instances = {field_at(each, "metadata", "labels", "app.kubernetes.io/instance") for each in (found, hook.manifest)}
         return self.itself if len(instances) == 1 else owner
 
