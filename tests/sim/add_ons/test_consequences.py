@@ -88,3 +88,18 @@ def test_a_definition_that_lacks_a_stored_version_is_left_and_named(monkeypatch)
 
     monkeypatch.setattr(ObjectApi, "_served", with_stored_versions)
     simulate_with([], scenario)
+
+
+def test_a_resource_whose_operator_has_made_a_stateful_set_is_not_renamed_without_an_acknowledgement():
+    async def scenario(sim):
+        api(sim).apply(KIND)
+        push_manifests(sim, ref("db"), [ORDERS])
+        push_manifests(sim, ref("db", "v2"), [with_metadata(ORDERS, name="sales")])
+        await sim.apply(having(entry("db")), SOON)
+        uid = api(sim).find(ObjectId.of(ORDERS))["metadata"]["uid"]
+        owner = {"apiVersion": ORDERS["apiVersion"], "kind": ORDERS["kind"], "name": "orders", "uid": uid}
+        pods = manifest("apps/v1", "StatefulSet", "default", "orders", spec={"volumeClaimTemplates": [{"metadata": {"name": "data"}}]})
+        api(sim).apply(with_metadata(pods, ownerReferences=[owner]))
+        await refused_edit(sim, having(entry("db", "v2")), "Database default/orders gives way to Database default/sales")
+
+    simulate_with([], scenario)

@@ -298,13 +298,14 @@ def test_a_deleted_definition_comes_back_from_its_owner_and_not_from_who_shares_
     simulate_with([], scenario)
 
 
-def test_undoing_a_removal_ends_its_delete_hook():
+@pytest.mark.parametrize(("mode", "state"), [("Manage", "Ready"), ("InstallOnce", "Unmanaged")])
+def test_undoing_a_removal_ends_its_delete_hook(mode, state):
     async def scenario(sim):
         push_chart(sim, ref("db"), [SETTINGS, hook("pre-delete", "wipe-volumes", 9000)])
-        await sim.apply(having(entry("db")), SOON)
+        await sim.apply(having(entry("db", mode=mode)), SOON)
         await after(sim, having(entry("db", mode="Remove", deleteHooks="Run")), 2)
-        report = await after(sim, having(entry("db")), 15)
-        assert (state_of(report, "db"), names(sim, "Job")) == ("Ready", [])
+        report = await after(sim, having(entry("db", mode=mode)), 15)
+        assert (state_of(report, "db"), names(sim, "Job")) == (state, [])
 
     simulate_with([], scenario)
 

@@ -99,7 +99,7 @@ def compute_change(spec: SealClusterSpec, entry: ClusterImage, survey: Survey) -
     roots = [found for found in unwanted if ObjectId.of(found) not in protected]
     deletion = plan_deletion([*roots, *begun], survey.dependents, must_stay)
     kept = protected.union(map(ObjectId.of, deletion.spared))
-    for found in deletion.roots:
+    for found in deletion.going:
         kept.update(ObjectId.of(claim) for _, claim in claims_of(found, survey.dependents))
     created = tuple(sorted(survey.wanted.keys() - survey.existing.keys()))
 

@@ -130,7 +130,9 @@ def claims_of(found: Object, dependents: Sequence[Object]) -> Iterator[tuple[int
     """Yield each claim that was made for a pod of this StatefulSet, after that pod's ordinal; nothing for other kinds."""
     if found["kind"] != "StatefulSet":
         return
-    templates = "|".join(re.escape(each["metadata"]["name"]) for each in found["spec"].get("volumeClaimTemplates") or ())
+    templates = ".+"  # of a StatefulSet that an operator has made, only the metadata are known
+    if "spec" in found:
+        templates = "|".join(re.escape(each["metadata"]["name"]) for each in found["spec"].get("volumeClaimTemplates") or ())
     pattern = re.compile(rf"(?:{templates})-{re.escape(found['metadata']['name'])}-([0-9]+)")
     for claim in claims_in(ObjectId.of(found).namespace, dependents):
         if named := pattern.fullmatch(claim["metadata"]["name"]):

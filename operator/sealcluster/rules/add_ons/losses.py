@@ -110,7 +110,9 @@ def _moved_objects(survey: Survey, unwanted: list[Object], deletion: Deletion, c
         key = ObjectId.of(found)
         if key.kind not in _STATEFUL_KINDS and not key.is_custom:
             continue
-        has_claims = key.kind == CLAIM or uid_of(found) in deletion.orphaning or any(claims_of(found, survey.dependents))
+        owned = plan_deletion([found], survey.dependents, lambda _: False).going
+        has_pods_with_claims = any(claim for each in owned for claim in claims_of(each, survey.dependents))
+        has_claims = key.kind == CLAIM or uid_of(found) in deletion.orphaning or has_pods_with_claims
         successors = (new for new in created if new.group_kind == key.group_kind and (has_claims or new.name == key.name))
         if new := next(successors, None):
             yield uid_of(found), f"{key} gives way to {new}, which starts without its data"

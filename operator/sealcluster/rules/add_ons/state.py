@@ -64,6 +64,9 @@ def is_left_alone(view: ClusterView, name: str) -> bool:
     is_from_deleted_entry = record is not None and bool(record.abandoned)
     if is_from_deleted_entry and facts is not None and facts.gone:
         return False
+    is_partly_removed = facts is not None and facts.digest == "" and not facts.tracked
+    if is_partly_removed:  # a removal has begun and was taken back, so its hooks may still run
+        return False
     if facts is not None and facts.digest and not facts.gone:  # the cluster has it, even if the records were lost
         return True
     return record is not None and record.rc == 0
