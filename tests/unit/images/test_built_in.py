@@ -1,6 +1,7 @@
 """Built-in images, built from a mirror with upstream's layout."""
 
 import asyncio
+import contextlib
 import errno
 import gzip
 import io
@@ -35,6 +36,8 @@ from sealcluster.images.layers.tar_writer import TarWriter
 from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
+from sealcluster.images.store.content import ContentStore
+from sealcluster.images.store.download import Partial
 from unit.images.builders import files, sha
 from unit.images.conftest import ANONYMOUS
 from unit.images.upstream import CONSTANTS, Upstream
@@ -277,6 +280,18 @@ async def test_an_interrupted_download_resumes(upstream: Upstream, mirrored: Ima
     assert programs(mirrored, info)["bin/kubelet"] == kubelet
     assert upstream.sent - before < len(kubelet) - 200_000
     assert lines
+
+
+def test_a_full_disk_is_still_named_when_the_download_is_closed(tmp_path: Path) -> None:
+    class Full(io.BytesIO):
+        def write(self, _data: object) -> int:
+            raise OSError(errno.ENOSPC, "No space left on device")
+
+    store = ContentStore(tmp_path)
+    partial = Partial(store, sha(b"rest"), 4, "mirror")
+    partial._file = io.BufferedWriter(Full())
+    with contextlib.closing(store.lease), pytest.raises(StoreFull), contextlib.closing(partial):
+        partial.write(b"rest")
 
 
 async def test_a_full_disk_is_named_and_leaves_no_image(mirrored: ImageSettings, monkeypatch: pytest.MonkeyPatch) -> None:

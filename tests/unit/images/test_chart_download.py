@@ -1,10 +1,14 @@
 """Finding a chart in an index, logging in, and the causes of failed downloads. All servers are on loopback."""
 
 import asyncio
+import errno
 import json
+import os
+import socket
 import tracemalloc
 from urllib.parse import urlsplit
 
+import aiohttp
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
@@ -13,7 +17,8 @@ from sealcluster.api import ClusterImage
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.assembly.chart import chart_url, download_chart
 from sealcluster.images.assembly.chart_index import Listed, choose_version, versions_in
-from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, RegistryUnavailable
+from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable
+from sealcluster.images.mirror import Mirror
 from sealcluster.images.registry.credentials import credentials_for_url
 from sealcluster.images.settings import ImageSettings
 from unit.images.builders import sha
@@ -194,6 +199,35 @@ async def test_the_refusal_of_a_proxy_is_named_without_its_password(tmp_path, an
         with pytest.raises(RegistryUnavailable, match=cause) as raised:
             await download(tmp_path, f"https://{address}", proxy=f"http://staff:canary@{address}")
     assert "canary" not in raised.value.message + raised.value.remedy
+
+
+@pytest.mark.parametrize(
+    ("status", "error", "cause"),
+    [(401, ImageAuthFailed, "status 401"), (403, ImageAuthFailed, "status 403, .* firewall"), (404, ImageNotFound, "no such file")],
+)
+async def test_a_refusal_has_its_status(tmp_path, status, error, cause):
+    async def refuse(_request):
+        return web.Response(status=status)
+
+    async with RawTestServer(refuse) as server:
+        with pytest.raises(error, match=cause):
+            await download(tmp_path, f"http://127.0.0.1:{server.port}")
+
+
+async def test_a_name_that_cannot_be_resolved_is_named(tmp_path, monkeypatch):
+    async def unknown(*_arguments, **_options):
+        raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+
+    monkeypatch.setattr(aiohttp.DefaultResolver, "resolve", unknown)
+    with pytest.raises(RegistryUnavailable, match=r"the name mirror\.invalid cannot be resolved"):
+        await download(tmp_path, "https://charts.invalid", mirror=Mirror.parse(["https://mirror.invalid"]))
+
+
+async def test_a_server_that_is_down_is_said_to_refuse_the_connection(tmp_path):
+    async with Repository() as stopped:
+        url = stopped.url
+    with pytest.raises(RegistryUnavailable, match=os.strerror(errno.ECONNREFUSED)):
+        await download(tmp_path, url)
 
 
 async def test_a_proxy_that_is_down_is_named(tmp_path):

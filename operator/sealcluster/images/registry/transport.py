@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import errno
+import os
 import re
 import ssl
 import time
@@ -27,6 +29,10 @@ _READ_BUFFER = 1 << 20  # lets the next bytes arrive while a thread writes the l
 _MAX_TOKEN = 1 << 20
 _MAX_ERROR = 16 << 10
 _CODE = re.compile(rb'"code"\s*:\s*"([A-Z_]{1,40})"')
+_OUT_OF_TIME = (9, 10)
+"""OpenSSL's codes for a certificate that is not valid yet, and for one that has expired."""
+_OTHER_NAME = (62, 64)
+"""OpenSSL's codes for a certificate that lacks the server's name or address."""
 _DOCKER_HUB_NOTE = "Docker Hub gives the same answer for repositories that do not exist"
 
 
@@ -160,7 +166,7 @@ class Transport:
         elif "basic" in schemes and login.basic:
             self._tokens[login.key] = login.basic, time.monotonic() + 3_600
         else:
-            raise self._auth_error(login, what)
+            raise self._auth_error(login, what, 401)
 
     async def _token(self, parameters: Mapping[str, str], login: Login, what: str) -> tuple[str, float]:
         realm = self._redirect_target(URL("https://realm.invalid"), parameters["realm"], login, what)
@@ -172,7 +178,7 @@ class Transport:
             realm.update_query(query), headers=headers, allow_redirects=False, proxy=self._proxy(realm)
         ) as response:
             if response.status in (400, 401, 403):
-                raise self._auth_error(login, what)
+                raise self._auth_error(login, what, response.status)
             if response.status != 200:
                 raise _unavailable(f"pulling {what}: the token service {realm.host} returned status {response.status}", response)
             document = load_json(await read_capped(response, _MAX_TOKEN, what), f"the token for {what}")
@@ -182,20 +188,25 @@ class Transport:
         lifetime = lifetime if isinstance(lifetime, int) and 10 <= lifetime <= 86_400 else 60
         return f"Bearer {token}", time.monotonic() + lifetime * 0.8
 
-    def _auth_error(self, login: Login, what: str) -> ImageAuthFailed:
+    def _auth_error(self, login: Login, what: str, status: int) -> ImageAuthFailed:
         self._tokens.pop(login.key, None)
+        answer = f"status {status}"
+        if status == 403:
+            answer += ", which may also come from a firewall or proxy that blocks it"
         if login.credentials is None:
             remedy = "name a Secret of type kubernetes.io/dockerconfigjson for this registry in spec.pullSecretRefs"
-            return ImageAuthFailed(f"pulling {what}: {login.host} requires credentials, but there are none for it", remedy=remedy)
+            return ImageAuthFailed(
+                f"pulling {what}: {login.host} requires credentials, but there are none for it ({answer})", remedy=remedy
+            )
         remedy = f"check the Secret in spec.pullSecretRefs; {_DOCKER_HUB_NOTE}"
-        return ImageAuthFailed(f"pulling {what}: {login.host} rejects the credentials", remedy=remedy)
+        return ImageAuthFailed(f"pulling {what}: {login.host} rejects the credentials ({answer})", remedy=remedy)
 
     async def _status_error(self, response: aiohttp.ClientResponse, login: Login, what: str) -> Exception:
         # Quote only an upper-case error code: users can name any host, so the response is untrusted.
         code = _CODE.search(await read_capped(response, _MAX_ERROR, what, truncate=True))
         status = f"{response.status}" + (f" {code[1].decode()}" if code else "")
         if response.status in (401, 403):
-            return self._auth_error(login, what)
+            return self._auth_error(login, what, response.status)
         if response.status == 407:
             return _proxy_refusal(what, login.host, response.status)
         if response.status == 404:
@@ -226,7 +237,7 @@ class _TranslateErrors:
         if isinstance(error, aiohttp.ClientConnectorCertificateError):
             raise RegistryUntrusted(
                 f"pulling {self._what}: the certificate of {self._host} is not trusted: {error.certificate_error}",
-                remedy="add the registry's CA to the operator's extra CA certificates",
+                remedy=_certificate_remedy(error.certificate_error),
             ) from None
         if isinstance(error, aiohttp.ClientSSLError):
             remedy = "if the registry uses plain HTTP, allow it for this host in the operator's settings; for a mirror, write http://"
@@ -251,6 +262,15 @@ def _tls(extra_ca: str) -> ssl.SSLContext:
                 remedy="add the registry's CA in PEM format to the operator's extra CA certificates",
             ) from error
     return context
+
+
+def _certificate_remedy(error: Exception) -> str:
+    code = getattr(error, "verify_code", 0)
+    if code in _OUT_OF_TIME:
+        return "check the clock of the computer that runs SealCluster; if it is right, the server needs a new certificate"
+    if code in _OTHER_NAME:
+        return "use a name of the server that its certificate has"
+    return "add the registry's CA to the operator's extra CA certificates"
 
 
 def _local_address_refused(what: str, host: str) -> RegistryUntrusted:
@@ -285,6 +305,9 @@ def _cause(error: BaseException) -> str:
     if isinstance(error, aiohttp.ClientConnectorDNSError):  # the name may be that of the proxy, or of a redirect
         return f"the name {error.host} cannot be resolved"
     reason = getattr(error, "os_error", None)
+    number = getattr(reason, "errno", 0)
+    if number in errno.errorcode:  # asyncio says "Connect call failed" for all of them
+        return os.strerror(number)
     return str(reason or error or type(error).__name__)[:200]
 
 

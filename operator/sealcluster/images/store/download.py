@@ -32,7 +32,8 @@ class Partial:
 
     def open(self) -> bool:
         """Open the file to resume the download. Returns False if another task or process is writing it."""
-        file = self._path.open("a+b")
+        with full_disk(self._store.root):
+            file = self._path.open("a+b")
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -89,5 +90,6 @@ class Partial:
         if self._file is not None:
             if not self.offset:
                 self._path.unlink(missing_ok=True)
-            self._file.close()
-            self._file = None
+            file, self._file = self._file, None
+            with full_disk(self._store.root):  # it tries again to write what did not fit
+                file.close()
