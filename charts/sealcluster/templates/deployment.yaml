@@ -79,7 +79,7 @@ spec:
           containerPort: {{ .Values.ui.port }}
           protocol: TCP
         {{- end }}
-        {{- /* Python compiles its sources at each start. That can take minutes on a control-plane host that has just booted. */}}
+        {{- /* Python compiles its sources while the store is empty. That can take minutes on a control-plane host that has just booted. */}}
         startupProbe:
           httpGet: {path: /healthz, port: http}
           periodSeconds: 2

@@ -2,7 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import sys
+from pathlib import Path
+
+from sealcluster.controller import bytecode
+
+if __name__ == "__main__" and os.environ.get("SEALCLUSTER_STORE"):  # before the imports, which take most of the start
+    bytecode.cache_in(Path(os.environ["SEALCLUSTER_STORE"]))
 
 from sealcluster.controller.manager import Manager
 from sealcluster.controller.runner import run_operator

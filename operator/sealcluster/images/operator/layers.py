@@ -1,6 +1,7 @@
 """The three layers that turn the official Python image into the operator's image. Their bytes depend only on the package and the wheels.
 
 They have no bytecode: only the image's own Python could write it, and that does not run on every computer.
+The operator keeps its own in the content store (`controller/bytecode.py`).
 """
 
 from __future__ import annotations
