@@ -18,7 +18,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
-from sealcluster.images.mirror import Mirror
+from sealcluster.images.mirror import Mirror, secrets_of_settings
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.workload import KubeWorkloads
@@ -104,6 +104,7 @@ class Adapters:
             random=random.random,
             token=bootstrap_token,
             new_id=lambda: str(uuid.uuid4()),
+            secrets_of_settings=secrets_of_settings(self.mirror, self.proxy),
         )
 
     def traffic(self) -> Mapping[str, int]:

@@ -128,7 +128,7 @@ async def _password(sim: Simulation, fault: Fault) -> None:
     machine = machine_of(sim, fault)
     machine.login.password = "changed"
     await asyncio.sleep(fault.seconds)
-    machine.login.password = "secret"
+    machine.login.password = sim.password
 
 
 async def _killed_job(sim: Simulation, fault: Fault) -> None:

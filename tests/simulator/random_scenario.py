@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import random
 from collections import Counter
+from contextlib import ExitStack
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import Fenced
 from sealcluster.engine.polling import RESYNC
-from simulator import clock, invariants, specs, upgrades
+from simulator import clock, echoes, invariants, specs, upgrades
 from simulator.effects import Crash
 from simulator.faults import Fault, inject, schedule
 from simulator.scenarios import PATIENCE, Outcome, expect_no_changes, finish, ready
@@ -19,8 +20,11 @@ FAULT_WINDOW = 400.0
 """Virtual seconds during which faults start. Creating a cluster takes about 150 without faults."""
 
 
-def run(seed: int, *, upgrade: bool = False) -> tuple[Outcome, Counter[str]]:
-    """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. `upgrade`: the faults hit the upgrade of a finished cluster."""
+def run(seed: int, *, upgrade: bool = False, secrets: bool = False) -> tuple[Outcome, Counter[str]]:
+    """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty.
+
+    `upgrade`: the faults hit the upgrade of a finished cluster. `secrets`: the spec has every kind of Secret, and whatever fails quotes them.
+    """
     rng = random.Random(f"world/{seed}")  # another text would give the seeds of known bugs other scenarios
     control_planes = rng.choice((1, 1, 3, 3, 5))
     workers = rng.randrange(4)
@@ -28,6 +32,7 @@ def run(seed: int, *, upgrade: bool = False) -> tuple[Outcome, Counter[str]]:
     balancer = rng.choice(("Auto", "haproxy"))  # Auto is lvscare here: the machines have IPVS
     minimal = seed % 7 == 6  # without `rng`, so that the other seeds keep their scenarios
     spec = specs.spec(control_planes, workers, endpoint={"loadBalancer": balancer}, installPackages=minimal or None)
+    spec = echoes.with_secrets(spec) if secrets else spec
     after = upgrades.drawn(seed, spec)
     outcome = Outcome(seed)
     counts: Counter[str] = Counter()
@@ -38,6 +43,8 @@ def run(seed: int, *, upgrade: bool = False) -> tuple[Outcome, Counter[str]]:
         sim.model.note(f"{control_planes} masters, {workers} workers; " + "; ".join(map(str, plan)))
         for machine in list(sim.model.machines.values())[::2] if minimal else ():
             machine.hardware.tools_missing = frozenset({"tar"})
+        if secrets:
+            watching.enter_context(echoes.watched(sim))
         try:
             sim.start()
             if upgrade:
@@ -53,7 +60,8 @@ def run(seed: int, *, upgrade: bool = False) -> tuple[Outcome, Counter[str]]:
         finish(sim, outcome)
         await sim.end()
 
-    clock.run(scenario(), limit=10 * PATIENCE)
+    with ExitStack() as watching:
+        clock.run(scenario(), limit=10 * PATIENCE)
     return outcome, counts
 
 

@@ -29,6 +29,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--jobs", type=int, default=1, help="number of processes")
     parser.add_argument("--trace", action="store_true", help="print the trace of every failed scenario, and of a single one")
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
+    parser.add_argument("--secrets", action="store_true", help="the spec has every kind of Secret, and whatever fails quotes them")
     parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
     parser.add_argument(
         "--adopted", action="store_true", help="clusters of other tools, with random differences, are adopted and converted"
@@ -109,7 +110,7 @@ def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, 
     """Outcomes in the order of their seeds. Scenarios are independent, so processes can share them."""
     seeds = range(options.seed, options.seed + options.runs)
     run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]]
-    run = day_two.run if options.day_two else partial(random_scenario.run, upgrade=options.upgrade)
+    run = day_two.run if options.day_two else partial(random_scenario.run, upgrade=options.upgrade, secrets=options.secrets)
     run = adopted_clusters.run if options.adopted else run
     if options.jobs == 1:
         yield from map(run, seeds)

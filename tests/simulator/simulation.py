@@ -11,6 +11,7 @@ from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import Fenced, TransientError
+from sealcluster.core.masking import own_mask
 from sealcluster.engine.engine import Engine
 from sealcluster.engine.polling import Pace
 from sealcluster.engine.ports import Desired, Ports
@@ -82,6 +83,10 @@ class Simulation:
         self.desired: Desired | None = None
         self.operators: list[Operator] = []
         self.on_report: Callable[[Report], None] = lambda _report: None
+        self.wrap: Callable[[Ports], Ports] = lambda ports: ports
+        """Changes the ports of each new operator."""
+        self.password = "secret"
+        """That of the machines, while no fault has changed it."""
         asyncio.get_running_loop().set_exception_handler(self._unhandled)
         if spec is not None:
             self.submit(spec)
@@ -149,12 +154,13 @@ class Simulation:
             operator.reports.append(report)
             self.on_report(report)
 
-        context = contextvars.copy_context()
+        with own_mask():
+            context = contextvars.copy_context()
         context.run(OWNER.set, operator.tasks)
         self.model.note(f"{operator.name}: starts")
         self.operators.append(operator)
         operator.task = asyncio.get_running_loop().create_task(
-            self._supervise(operator, ports, listen), name=operator.name, context=context
+            self._supervise(operator, self.wrap(ports), listen), name=operator.name, context=context
         )
         return operator
 

@@ -18,8 +18,9 @@ from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read_documents, unreadable
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.masking import current_mask
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, Management
-from sealcluster.images.mirror import Mirror
+from sealcluster.images.mirror import Mirror, secrets_of_settings
 
 if TYPE_CHECKING:
     from sealcluster.engine import Ports
@@ -134,7 +135,9 @@ class Connections:
 def network_settings(settings: Settings) -> tuple[Mirror, str, tuple[str, ...]]:
     """Returns the mirror, the proxy, and the hosts to reach without it. The mirror in the environment is for clusters without their own."""
     mirror = Mirror.parse(settings.mirror) if settings.mirror else Mirror.from_environment()
-    return mirror, *registry_proxy((*settings.insecure_registries, *mirror.plain_http))
+    proxy, no_proxy = registry_proxy((*settings.insecure_registries, *mirror.plain_http))
+    current_mask().learn_settings(secrets_of_settings(mirror, proxy))
+    return mirror, proxy, no_proxy
 
 
 def registry_proxy(insecure_registries: Sequence[str]) -> tuple[str, tuple[str, ...]]:

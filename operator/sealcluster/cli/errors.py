@@ -16,6 +16,7 @@ from sealcluster.api import InvalidSealCluster
 from sealcluster.api.conditions import Reason
 from sealcluster.cli import habits, log_files, remedies
 from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.masking import current_mask, own_mask
 
 log = logging.getLogger("sealcluster.cli")
 
@@ -62,6 +63,11 @@ class ErrorHandlingGroup(typer.core.TyperGroup):
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: Any) -> Any:
+        """Runs the subcommand with a mask for all secrets that it reads."""
+        with own_mask():
+            return self._invoke_and_report(ctx)
+
+    def _invoke_and_report(self, ctx: Any) -> Any:
         """Runs the subcommand. Raises only what typer itself turns into an exit code."""
         try:
             return super().invoke(ctx)
@@ -120,8 +126,9 @@ def remedy_at_rest(cluster: str) -> Callable[[str], str]:
 
 def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> None:
     """Prints a message to standard error, without secrets. The `output` of a failed step and the remedy follow it."""
-    typer.echo(f"sealcluster: {log_files.redact(text)}", err=True, file=sys.stderr)
+    mask = current_mask()
+    typer.echo(f"sealcluster: {mask(text)}", err=True, file=sys.stderr)
     for line in output:
-        typer.echo(f"    {log_files.redact(line)}", err=True, file=sys.stderr)
+        typer.echo(f"    {mask(line)}", err=True, file=sys.stderr)
     if remedy:
-        typer.echo(f"  remedy: {log_files.redact(cli_remedy(remedy))}", err=True, file=sys.stderr)
+        typer.echo(f"  remedy: {mask(cli_remedy(remedy))}", err=True, file=sys.stderr)

@@ -8,14 +8,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sealcluster.cli.state import private_files
-from sealcluster.core.redact import Redactor
+from sealcluster.core.masking import current_mask
 
 MAX_BYTES = 4 << 20
 """A larger log file is renamed to `<name>.1` when a command starts."""
 _FIELDS = ("cluster", "host", "phase", "step", "reason", "why")
 _NOISY_LIBRARIES = ("asyncio", "asyncssh", "aiohttp", "stamina")
 
-redact = Redactor()
 _handlers: list[logging.Handler] = []
 logging.getLogger("sealcluster").addHandler(logging.NullHandler())
 """Without a handler, Python prints log records to standard error. `convert` configures none."""
@@ -48,14 +47,14 @@ class LineFormatter(logging.Formatter):
     """``2026-01-31 12:00:00.000Z WARNING host=m1 phase=claim message``, followed by the traceback, if any."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """Returns the text without anything that looks like a secret."""
+        """Returns the text without secrets."""
         when = datetime.fromtimestamp(record.created, UTC).isoformat(sep=" ", timespec="milliseconds").replace("+00:00", "Z")
         fields = " ".join(f"{n}={record.__dict__[n]}" for n in _FIELDS if record.__dict__.get(n) not in {None, ""})
         # The library for retries has the same message every time, and the cause in an attribute.
         retried = record.__dict__.get("stamina.caused_by")
         message = f"trying again after {retried}" if retried else record.getMessage()
         text = f"{when} {record.levelname} {fields + ' ' if fields else ''}{message}"
-        return redact(text + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
+        return current_mask()(text + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
 
 
 class _PrivateFileHandler(logging.FileHandler):

@@ -12,9 +12,10 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
-from urllib.parse import unquote
 
+from sealcluster.core.masking import is_ordinary, logins_in_urls, spellings
 from sealcluster.core.redact import MASK, Redactor
+from sealcluster.engine.masking import secrets_in
 
 _FREE_TEXT = frozenset(
     {"env", "data", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader", "values"}
@@ -53,9 +54,7 @@ class Masking:
 
     def learn_logins(self, text: str) -> None:
         """Learns the passwords in the URLs of a text."""
-        for login in _LOGIN_IN_URL.findall(text):
-            password = login.partition(":")[2] or login
-            self._secrets |= {password, unquote(password), unquote(login)}
+        self._secrets.update(logins_in_urls(text))
 
     def without_free_text(self, value: Any, *, free: bool = False) -> Any:
         """Returns a document with the values of its free fields masked, and learns them. Names stay."""
@@ -95,6 +94,7 @@ class Masking:
         assigned = [word for word in (*_ASSIGNED.findall(text), *_OPTION.findall(text)) if not _ORDINARY.fullmatch(word)]
         self._secrets |= {text, *assigned, *_LONG_WORD.findall(text), *_docker_passwords(assigned)}
         self.learn_logins(text)
+        self._secrets.update(spelling for secret in secrets_in(text) if not is_ordinary(secret) for spelling in spellings(secret))
 
 
 def _docker_passwords(words: list[str]) -> Iterator[str]:

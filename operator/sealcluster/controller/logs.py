@@ -1,4 +1,7 @@
-"""Configures logs on stderr: one JSON object per line, or lines for people. Secrets are masked."""
+"""Configures logs on stderr: one JSON object per line, or lines for people.
+
+Each line is masked by the mask of the cluster whose task writes it.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ import sys
 from datetime import UTC, datetime
 from typing import Any
 
-from sealcluster.core.redact import Redactor
+from sealcluster.core.masking import current_mask
 
 FIELDS = ("cluster", "host", "phase", "step", "reason", "why")
 """Fields that `extra` may have, in the order of the output."""
@@ -24,7 +27,6 @@ QUIET = {
 """Minimum levels of libraries whose other messages repeat ours."""
 
 log = logging.getLogger("sealcluster.controller")
-_redact = Redactor()
 
 
 class JsonFormatter(logging.Formatter):
@@ -32,15 +34,16 @@ class JsonFormatter(logging.Formatter):
 
     def format(self, record: logging.LogRecord) -> str:
         """Return one line."""
+        mask = current_mask()
         entry: dict[str, Any] = {
             "time": datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z"),
             "level": record.levelname.lower(),
             "logger": record.name,
-            "message": _redact(record.getMessage()),
-            **{name: _redact(str(value)) for name, value in fields_of(record).items()},
+            "message": mask(record.getMessage()),
+            **{name: mask(str(value)) for name, value in fields_of(record).items()},
         }
         if record.exc_info:
-            entry["exception"] = _redact(self.formatException(record.exc_info))
+            entry["exception"] = mask(self.formatException(record.exc_info))
         return json.dumps(entry, ensure_ascii=False)
 
 
@@ -52,7 +55,7 @@ class ConsoleFormatter(logging.Formatter):
         fields = fields_of(record)
         where = " ".join(str(fields[name]) for name in ("cluster", "host", "phase") if name in fields)
         line = f"{datetime.fromtimestamp(record.created, UTC):%H:%M:%S} {record.levelname:7} {where + ': ' if where else ''}{record.getMessage()}"
-        return _redact(line + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
+        return current_mask()(line + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
 
 
 def fields_of(record: logging.LogRecord) -> dict[str, Any]:

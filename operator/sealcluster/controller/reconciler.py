@@ -30,6 +30,7 @@ from sealcluster.controller.phase_durations import PhaseDurations
 from sealcluster.controller.preflight_log import PreflightLog
 from sealcluster.controller.status_reporter import StatusReporter
 from sealcluster.core.errors import Fenced, SealError, TransientError
+from sealcluster.core.masking import own_mask
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Clock, Management
 from sealcluster.engine import Desired, Engine, Ports, Report
@@ -127,8 +128,9 @@ class Reconciler:
         """True after all hosts were released and the cluster's records were deleted."""
         cluster = f"{self.namespace}/{self.name}"
         self._log_fields = {"cluster": cluster}
-        self._task = asyncio.create_task(self._run(), name=f"reconciler of {cluster}")
-        self._task.add_done_callback(lambda task: log_crash(task, cluster))
+        with own_mask():
+            self._task = asyncio.create_task(self._run(), name=f"reconciler of {cluster}")
+            self._task.add_done_callback(lambda task: log_crash(task, cluster))
 
     @property
     def stopped(self) -> bool:

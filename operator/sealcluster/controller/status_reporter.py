@@ -17,6 +17,7 @@ from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.events import EventLog
 from sealcluster.controller.phase_durations import PhaseClock, PhaseDurations
 from sealcluster.core.conditions import ConditionValue
+from sealcluster.core.masking import current_mask
 from sealcluster.core.ports import Clock
 from sealcluster.engine import Report
 from sealcluster.kube.events import EventRecorder
@@ -114,13 +115,13 @@ class StatusReporter:
 
     def _event(self, reason: str, text: str, *, warning: bool) -> None:
         record = self._events.warning if warning else self._events.normal
-        task = asyncio.create_task(record(reason, text))
+        task = asyncio.create_task(record(reason, current_mask()(text)))
         self._pending_events.add(task)
         task.add_done_callback(self._pending_events.discard)
 
     def _assess(self, assessment: Assessment) -> None:
         now = self._now()
-        conditions = set_conditions(self._status.conditions, summarize(assessment), self._generation, now)
+        conditions = set_conditions(self._status.conditions, summarize(assessment.masked(current_mask())), self._generation, now)
         timeline = advance(self._status.timeline, (), 0, now)
         self._status = self._status.model_copy(update={"conditions": conditions, "timeline": timeline})
         self._offer_conditions()

@@ -15,6 +15,7 @@ from sealcluster.core.gates import GateVerdict
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
+from sealcluster.core.masking import SecretMask
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
@@ -119,6 +120,8 @@ class ObservedCluster:
     inside: bool = False
     """See `Desired`."""
     labels: Mapping[str, str] = field(default_factory=dict)
+    mask: SecretMask = field(default_factory=SecretMask, repr=False, compare=False)
+    """Takes the cluster's secrets out of texts for people. Decisions are made on texts as they are."""
     config_texts: Mapping[tuple[str, str, str], str] = field(default_factory=dict, repr=False)
     """Texts that the spec takes from Secrets and ConfigMaps, by kind, name and key."""
     refused: Problem | None = None

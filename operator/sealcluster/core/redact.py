@@ -34,11 +34,14 @@ MASK = "***"
 
 MIN_LENGTH = 4
 """Shorter values are not treated as secrets: masking them would damage ordinary words."""
+_LONG_ENOUGH_INSIDE = 8
+"""The parts of shorter secrets would be found in any base64 by chance."""
 
 _PATTERNS = (
     re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*PRIVATE KEY-----|\Z)", re.DOTALL),
     re.compile(r"(?<![a-z0-9])[a-z0-9]{6}\.[a-z0-9]{16}(?![a-z0-9])"),
     re.compile(r"(?i)(?<=authorization: )(?:basic|bearer) +\S+"),
+    re.compile(r"(?<=client-key-data: )\S+|AGE-SECRET-KEY-1[0-9A-Z]+"),
 )
 """Always treated as secrets: private keys, bootstrap tokens, HTTP credentials."""
 _KEY_WITHOUT_BEGINNING = re.compile(r"\A(?:(?!-----BEGIN ).)*?-----END [A-Z ]*PRIVATE KEY-----", re.DOTALL)
@@ -47,10 +50,10 @@ _PARTIAL_CHARACTER = re.compile(r"(?:\\x[89ab][0-9a-f]){0,3}")
 
 
 class Redactor:
-    """Masks the given secrets: as plain text, as base64, and each long line of a multi-line secret."""
+    """Masks the given secrets: as plain text, as base64, and each long line of a multi-line secret. `encoded` ones only as base64."""
 
-    def __init__(self, secrets: Iterable[str | None] = ()) -> None:
-        values: set[str] = set()
+    def __init__(self, secrets: Iterable[str | None] = (), encoded: Iterable[str] = ()) -> None:
+        values = set(map(in_base64, encoded))
         for secret in secrets:
             if secret:
                 values |= _forms(secret)
@@ -106,10 +109,25 @@ def _positions(piece: str, value: str) -> Iterator[int]:
         at = value.find(piece, at + 1)
 
 
+def in_base64(secret: str) -> str:
+    """Returns the secret as a Secret or an HTTP header has it."""
+    return base64.b64encode(secret.encode(errors="replace")).decode()
+
+
+def _inside_base64(secret: str) -> Iterator[str]:
+    """Yields what a secret becomes inside a longer text in base64, such as a login, for each of the three offsets."""
+    data = secret.encode(errors="replace")
+    for offset in range(3):
+        whole_groups = (len(data) - offset) // 3
+        yield base64.b64encode(data[offset : offset + 3 * whole_groups]).decode()
+
+
 def _forms(secret: str) -> set[str]:
     stripped = secret.strip()
-    forms = {stripped, base64.b64encode(stripped.encode()).decode()}
+    forms = {stripped, in_base64(stripped)}
     lines = [line.strip() for line in stripped.splitlines()]
     if len(lines) > 1:
         forms |= {line for line in lines if len(line) >= 16 and not line.startswith("-----")}
+    elif len(stripped) >= _LONG_ENOUGH_INSIDE:
+        forms.update(_inside_base64(stripped))
     return {form for form in forms if len(form) >= MIN_LENGTH}

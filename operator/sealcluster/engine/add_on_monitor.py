@@ -77,11 +77,7 @@ class AddOnMonitor:
                 await self._observe(name, cluster)
             except SealError as error:  # the next observation tries again
                 log.warning("observing the add-on %s: %s", name, error)
-        return {name: self._masked(reading.facts) for name, reading in self._readings.items()}
-
-    def _masked(self, facts: AddOnFacts) -> AddOnFacts:
-        """Return the facts without the secrets that a pod's log or a condition may quote."""
-        return replace(facts, unready=tuple(map(self._known.mask.text, facts.unready))) if facts.unready else facts
+        return {name: reading.facts for name, reading in self._readings.items()}
 
     def _names(self) -> list[str]:
         """Return the names of the spec's add-ons. The records name the installed ones before any image is loaded."""

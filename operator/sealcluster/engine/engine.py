@@ -85,7 +85,7 @@ class Engine:
         self._guard = RecordsGuard(self._observer)
         self._listener = listener
         self._planner = Planner(phases)
-        self._reference_watch = ReferenceWatch(ports.management, ports.clock, self._observer.config_texts)
+        self._reference_watch = ReferenceWatch(self._observer.ports.management, ports.clock, self._observer.config_texts)
         self._failure_log = FailureLog(ports.management, ports.clock)
         self._results = ActionResults(self._observer, self._failure_log)
         self._resolver = ImageResolver(self._observer, self._reference_watch)

@@ -232,8 +232,7 @@ class Executor:
         for part in parts:
             async with self._images.open_part(part) as path:
                 archives.append(await asyncio.to_thread(path.read_bytes))
-        result = await self._observer.port(host).render(archives, files, command, self._state_store.state.cluster_id)
-        return replace(result, log=self._observer.mask.text(result.log))  # `plan` prints it
+        return await self._observer.port(host).render(archives, files, command, self._state_store.state.cluster_id)
 
     async def refresh(self, host: str) -> None:
         """Observe a host now."""

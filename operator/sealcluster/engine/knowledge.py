@@ -13,6 +13,7 @@ from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.masking import SecretMask, current_mask
 from sealcluster.core.observed_cluster import is_add_on, is_pod_network
 from sealcluster.core.paths import ADDRESS_UNIT
 from sealcluster.core.plan import Action, Failure, Hold, Problem
@@ -26,7 +27,7 @@ from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
 from sealcluster.engine.gate_monitor import GateMonitor
-from sealcluster.engine.masking import SecretMask
+from sealcluster.engine.masking import LearningReader
 from sealcluster.engine.network_monitor import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
@@ -53,7 +54,7 @@ class Knowledge:
     kubeconfig: str | None = None
     kubeconfig_renewal: float | None = None
     config_texts: dict[tuple[str, str, str], str] = field(default_factory=dict)
-    mask: SecretMask = field(default_factory=SecretMask)
+    mask: SecretMask = field(default_factory=current_mask)
     problems: tuple[Problem, ...] = ()
     hold: Hold | None = None
     drained: set[str] = field(default_factory=set)
@@ -68,6 +69,7 @@ class Knowledge:
     """True once `cluster` is the result of an observation."""
     retried_at: float | None = None
     """See `ObservedCluster`."""
+    reader: LearningReader = field(init=False)
     secrets: SecretCache = field(init=False)
     first_keys: FirstHostKeys = field(init=False)
     backup_store: BackupStore = field(init=False)
@@ -77,6 +79,9 @@ class Knowledge:
     """The `id` of the spec that `_hosts` was made from."""
 
     def __post_init__(self) -> None:
+        self.mask.learn_settings(self.ports.secrets_of_settings)
+        self.reader = LearningReader(self.ports.management, self.mask)
+        self.ports = replace(self.ports, management=self.reader.port)
         self.secrets = SecretCache(self.ports.management)
         self.first_keys = FirstHostKeys(lambda: self.state)
         self.backup_store = BackupStore(self.ports.backups, self.secrets)
@@ -212,6 +217,7 @@ class Knowledge:
             keeps_annotations=self.desired.keeps_annotations,
             inside=self.desired.inside,
             labels=dict(self.desired.labels),
+            mask=self.mask,
         )
 
 

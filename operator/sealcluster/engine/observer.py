@@ -177,6 +177,7 @@ class Observer(Knowledge):
             self.problems = (problem,)
         else:
             self.problems = of_entries
+        await self.reader.learn_rest(self.desired.spec)
 
     async def _load_texts(self) -> tuple[Problem, ...]:
         """Read the referenced texts, and return a problem for each add-on whose values cannot be read.
@@ -194,7 +195,6 @@ class Observer(Knowledge):
                 entries = spec.entries_with_values_from(place)
                 problems += [Problem(error.reason, error.message, remedy=error.remedy, subject=name) for name in entries]
                 continue
-            self.mask.learn(spec, place, text)
             check_text(spec, place, text)
             self.config_texts[place] = text
         return tuple(problems)

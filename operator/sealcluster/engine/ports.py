@@ -48,3 +48,5 @@ class Ports:
     """Creates a bootstrap token, ``abcdef.0123456789abcdef``."""
     new_id: Callable[[], str]
     """Creates a cluster id."""
+    secrets_of_settings: tuple[str, ...] = field(default=(), repr=False)
+    """The logins of the proxy and the mirrors, which the adapters use for all clusters."""

@@ -238,7 +238,7 @@ class Scheduler:
 
         def progress(text: str) -> None:
             if text:
-                self.progress[action.queue] = observer.mask.text(text)
+                self.progress[action.queue] = text
             else:
                 self.progress.pop(action.queue, None)
 

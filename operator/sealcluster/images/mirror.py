@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+from sealcluster.core.masking import logins_in_urls
 from sealcluster.images.errors import InvalidReference
 
 VARIABLE = "SEALCLUSTER_MIRROR"
@@ -76,6 +77,16 @@ class Mirror:
     def plain_http(self) -> tuple[str, ...]:
         """The servers without TLS."""
         return tuple(server.host for server in self.servers.values() if server.scheme == "http")
+
+
+def secrets_of_settings(mirror: Mirror, proxy: str) -> tuple[str, ...]:
+    """Return the passwords of the mirrors and of the proxy's URL, alone and with their users."""
+    found = list(logins_in_urls(proxy))
+    for server in mirror.servers.values():
+        if server.credentials is not None:
+            user, password = server.credentials
+            found += [password or user, f"{user}:{password}"]
+    return tuple(found)
 
 
 def split(entries: Iterable[str]) -> list[str]:

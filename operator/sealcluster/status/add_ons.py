@@ -21,7 +21,8 @@ def add_on_statuses(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[
     plan = plans.get(ApplicationImages.name, PhasePlan())
     verdicts = ((image.name, _verdict(view, plan, image)) for image in view.any_images if is_add_on(view.spec, image))
     return tuple(
-        AddOnStatus(name=name, state=verdict.state, message=shorten(verdict.text, MAX_WARNING) or None) for name, verdict in verdicts
+        AddOnStatus(name=name, state=verdict.state, message=shorten(view.mask(verdict.text), MAX_WARNING) or None)
+        for name, verdict in verdicts
     )
 
 

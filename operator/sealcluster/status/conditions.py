@@ -6,7 +6,7 @@ condition's status.
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 
 from sealcluster.api.conditions import ConditionType as C
@@ -14,6 +14,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.api.status import Condition, ConditionStatus
 from sealcluster.core.conditions import ConditionValue
+from sealcluster.core.masking import SecretMask
 
 MAX_MESSAGE = 2048
 """Characters of a condition's message. Longer messages are cut."""
@@ -67,6 +68,15 @@ class Assessment:
 
     paused: bool = False
     deleting: bool = False
+
+    def masked(self, mask: SecretMask) -> "Assessment":
+        """Return it without secrets in its messages."""
+        details = {kind: ConditionValue(value.status, value.reason, mask(value.message)) for kind, value in self.details.items()}
+        return replace(self, details=details, working=_masked(self.working, mask), blocked=_masked(self.blocked, mask))
+
+
+def _masked(cause: Cause | None, mask: SecretMask) -> Cause | None:
+    return None if cause is None else Cause(cause.reason, mask(cause.message))
 
 
 def summarize(assessment: Assessment) -> dict[C, ConditionValue]:

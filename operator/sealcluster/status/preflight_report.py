@@ -45,7 +45,15 @@ def all_checks(view: ClusterView) -> list[Check]:
         if host.facts is not None
     ]
     order = {name: number for number, name in enumerate(["", *view.hosts])}
-    return sorted([*unreachable, *reachable, *preflight(view)], key=lambda check: order.get(check.host, len(order)))
+    checks = (_masked(view, check) for check in (*unreachable, *reachable, *preflight(view)))
+    return sorted(checks, key=lambda check: order.get(check.host, len(order)))
+
+
+def _masked(view: ClusterView, check: Check) -> Check:
+    """Returns the check without secrets. Only one that has failed quotes what a program has said."""
+    if check.ok:
+        return check
+    return check._replace(message=view.mask(check.message), value=view.mask(check.value), remedy=view.mask(check.remedy))
 
 
 def dumps(checks: Sequence[Check], time: float) -> str:

@@ -15,9 +15,11 @@ from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.host_view import HostView
+from sealcluster.core.masking import SecretMask
 from sealcluster.core.plan import CONNECT, Action, PhasePlan, Problem
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
@@ -45,7 +47,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Report:
-    """One pass."""
+    """One pass. Its texts have no secrets; those that are taken from `view` need `view.mask`."""
 
     view: ClusterView
     phases: Mapping[str, Phase]
@@ -92,7 +94,7 @@ class Report:
         gates = self.view.gates
         if action.gated and gates is not None and gates.unhealthy and action.waiting_for and action.waiting_for != gates.awaited:
             blockers = (gates.awaited, *blockers)
-        return "; ".join(blockers)
+        return self.view.mask("; ".join(blockers))
 
     @property
     def released(self) -> bool:
@@ -162,7 +164,42 @@ def make_report(
         deleting=view.deleting,
     )
     housekeeping = tuple(p for p in known if p.housekeeping)
-    return Report(view, phases, plans, dict(running), dict(notes), step, assessment, problems, housekeeping)
+    return _masked(Report(view, phases, plans, running, notes, step, assessment, problems, housekeeping))
+
+
+def _masked(report: Report) -> Report:
+    """Return the report without secrets. The status, events and the command line get what other programs said from here."""
+    mask = report.view.mask
+    return replace(
+        report,
+        plans={name: _masked_plan(plan, mask) for name, plan in report.plans.items()},
+        running={queue: _masked_action(action, mask) for queue, action in report.running.items()},
+        notes={queue: mask(note) for queue, note in report.notes.items()},
+        assessment=report.assessment.masked(mask),
+        problems=_masked_problems(report.problems, mask),
+        housekeeping_problems=_masked_problems(report.housekeeping_problems, mask),
+    )
+
+
+def _masked_plan(plan: PhasePlan, mask: SecretMask) -> PhasePlan:
+    if plan.finished:
+        return plan
+    actions = tuple(_masked_action(action, mask) for action in plan.actions)
+    return replace(plan, actions=actions, problems=_masked_problems(plan.problems, mask))
+
+
+def _masked_action(action: Action, mask: SecretMask) -> Action:
+    """Return the action without secrets. It is copied only if it has some, because a plan may have thousands."""
+    wait = action.waiting_for
+    if all(mask(text) == text for text in (action.why, wait or "", *action.details)):
+        return action
+    if wait is not None:
+        wait = Wait(mask(str(wait)), wait.awaited)
+    return replace(action, why=mask(action.why), waiting_for=wait, details=tuple(map(mask, action.details)))
+
+
+def _masked_problems(problems: Sequence[Problem], mask: SecretMask) -> tuple[Problem, ...]:
+    return tuple(replace(problem, message=mask(problem.message), remedy=mask(problem.remedy)) for problem in problems)
 
 
 def superseded(report: Report, message: str) -> Report:

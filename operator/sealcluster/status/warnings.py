@@ -17,7 +17,7 @@ from sealcluster.status.value_warnings import value_warnings
 
 def warnings(view: ClusterView) -> tuple[str, ...]:
     """Return what people should know of the cluster although it prevents nothing."""
-    return tuple(shorten(text, MAX_WARNING) for text in _warnings(view))
+    return tuple(shorten(view.mask(text), MAX_WARNING) for text in _warnings(view))
 
 
 def status_warnings(view: ClusterView) -> tuple[str, ...]:

@@ -31,6 +31,12 @@ def test_an_upgrade_with_faults_ends_well_once_they_stop(seed):
     assert random_scenario.run(seed, upgrade=True)[0].problems == []
 
 
+@pytest.mark.parametrize("seed", [2, 6])
+def test_no_canary_is_seen_although_whatever_fails_quotes_it(seed):
+    """6: a message was cut inside a login in base64."""
+    assert random_scenario.run(seed, secrets=True)[0].problems == []
+
+
 @pytest.mark.parametrize("seed", FOUND, ids=[f"{seed}-{why.replace(' ', '-')[:40]}" for seed, why in FOUND.items()])
 def test_a_scenario_that_once_ended_badly(seed):
     assert random_scenario.run(seed)[0].problems == []

@@ -51,7 +51,7 @@ async def upgrade(run: Execution, cwd: str, words: list[str]) -> None:
     """``helm upgrade --install RELEASE CHART --namespace NAMESPACE --values FILE …``. If it is cut off, its record stays pending."""
     files = {path.removeprefix(f"{cwd}/"): run.machine.files.text(path) for path in run.machine.files.below(cwd)}
     try:
-        await _Release(run, words, _Chart(files, words[3], _options(words, "--values"))).upgrade()
+        await _Release(run, words, _rendered(files, words)).upgrade()
     except SealError as error:
         raise Failed(1, f"Error: UPGRADE FAILED: {error.message}") from error
 
@@ -61,13 +61,18 @@ def template(run: Execution, files: Mapping[str, str], words: list[str]) -> str:
     if words[:2] != ["helm", "template"]:
         raise Failed(127, f"the model has no command {words[:2]}")
     api = ObjectApi(run.model, reached_cluster(run), "helm")
-    chart = _Chart(files, words[3], _options(words, "--values"))
+    chart = _rendered(files, words)
     try:
         for each in chart.objects if "--validate" in words else ():
             api.select(each["apiVersion"], each["kind"])
     except SealError as error:
         raise Failed(1, f"Error: unable to build kubernetes objects from release manifest: {error.message}") from error
     return "".join(f"---\n# Source: {path}\n{text}\n" for path, text in (chart.definitions | chart.templates).items())
+
+
+def _rendered(files: Mapping[str, str], words: list[str]) -> _Chart:
+    """Return the chart that a command names, with its values. Raises `Failed`."""
+    return _Chart(files, words[3], _options(words, "--values"))
 
 
 def _options(words: list[str], option: str) -> list[str]:

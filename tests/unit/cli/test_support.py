@@ -12,6 +12,9 @@ import yaml
 from sealcluster.core import evidence
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS
+from simulator import add_ons, echoes, specs
+from simulator.model import helm
+from simulator.model.execution import Failed
 from simulator.model.images import CNI, ROOTFS
 
 DOCKER = {"auths": {"registry.example": {"auth": base64.b64encode(b"me:c4nary-pull").decode()}}}
@@ -91,6 +94,34 @@ def test_no_secret_is_in_the_archive_even_if_a_script_has_printed_it(cli):
     assert json.loads(files["state.json"])["inventory"]["default-m1"]["address"] == "10.0.0.11"
     assert json.loads(files["evidence.json"])["entries"][0]["output"].startswith("it failed\ngot ***.")
     assert "phase=claim" in files["log.txt"]
+
+
+def test_no_canary_that_programs_quote_is_on_the_terminal_in_the_records_or_in_the_archive(cli, monkeypatch):
+    def refuse(*_arguments):
+        raise Failed(1, "Error: cannot parse the template")
+
+    connections = type(cli.environment.connect(cli.state, None))
+    echo, ports = echoes.Echo(), connections.ports
+    monkeypatch.setattr(connections, "ports", lambda *arguments: echo.ports(ports(*arguments)))
+    monkeypatch.setattr(helm, "_rendered", refuse)
+    for machine in cli.machines("m1", "w1").values():
+        machine.login.password = echoes.WORDS["password"]
+    add_ons.push(cli.environment)
+    cli.environment.images.failing = 1
+    document = yaml.safe_load(cli("gen", ROOTFS, CNI, "--masters", "10.0.0.11").out) | {
+        "spec": echoes.with_secrets(specs.spec(1, 1)).dump()
+    }
+    secrets = [{"kind": "Secret", "metadata": {"name": name}, "stringData": data} for name, data in echoes.SECRETS.items()]
+    runs = [
+        cli("apply", "-f", "-", "-vv", "--timeout", "6m", stdin=yaml.safe_dump_all([document, *secrets])),
+        cli("plan", "-o", "json"),
+        cli("status"),
+        cli("logs"),
+    ]
+    seen = {"terminal": "".join(done.out + done.err for done in runs), "archive": "".join(archive(cli).values())}
+    seen |= {name: (cli.state / name).read_text() for name in (".log", "default/status.json", "default/evidence.json")}
+    assert all("it said ***" in text for text in seen.values()), seen["terminal"][-2000:]
+    assert {place: echoes.leaks(text) for place, text in seen.items()} == {place: [] for place in seen}
 
 
 def test_a_cluster_of_an_operator(cli):

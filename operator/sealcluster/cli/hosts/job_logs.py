@@ -15,13 +15,12 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_log_scripts import LogFollower, show_script
 from sealcluster.cli.hosts.run_command import PrefixedOutput
 from sealcluster.cli.hosts.targets import target_resolver
-from sealcluster.cli.log_files import redact
 from sealcluster.cli.state.records import Records
 from sealcluster.core.authorities import keys
 from sealcluster.core.errors import SealError
-from sealcluster.core.ops import secret_values
-from sealcluster.core.redact import Redactor
-from sealcluster.pki.encryption import encryption_keys
+from sealcluster.core.masking import current_mask
+from sealcluster.core.ports import Management
+from sealcluster.engine.masking import LearningReader
 
 READ_TIMEOUT = 30.0
 """Seconds for reading the logs of one host once."""
@@ -29,24 +28,24 @@ READ_TIMEOUT = 30.0
 
 async def show_job_logs(context: Context, records: Records, cluster: SealCluster, host: Host, *, jobs: int, lines: int, step: str) -> None:
     """Prints the logs of the newest jobs on one host."""
-    hide = await _redactor(records, cluster)
-    target = await (await target_resolver(cluster, records.management))(host)
+    management, mask = await _learn_secrets(records, cluster), current_mask()
+    target = await (await target_resolver(cluster, management))(host)
     async with context.environment.connect(context.common.root, records.settings()) as connections:
         typer.echo(f"\njobs on {host.name}, newest last")
         script = show_script(jobs, lines, step)
         # The last line of a running job may be incomplete, and so may a secret at its end.
         await connections.shell(target).command(
-            script, within=READ_TIMEOUT, on_line=lambda line: typer.echo(f"  {hide(line, unfinished=True)}")
+            script, within=READ_TIMEOUT, on_line=lambda line: typer.echo(f"  {mask.log(line, unfinished=True)}")
         )
 
 
 async def follow_job_logs(context: Context, records: Records, cluster: SealCluster, hosts: Sequence[Host], interval: float) -> None:
     """Prints new log lines of jobs on these hosts every `interval` seconds, until interrupted. Reports an unreachable host once."""
-    hide = await _redactor(records, cluster)
+    management, mask = await _learn_secrets(records, cluster), current_mask()
     output = PrefixedOutput(hosts)
 
     async def follow(host: Host, shell: Shell) -> None:
-        follower = LogFollower(f"={secrets.token_hex(8)}", lambda line: output.line(host.name, hide(line)))
+        follower = LogFollower(f"={secrets.token_hex(8)}", lambda line: output.line(host.name, mask.log(line)))
         reported = ""
         while True:
             try:
@@ -59,23 +58,18 @@ async def follow_job_logs(context: Context, records: Records, cluster: SealClust
                     print_message(f"{host.name}: {error.message}")
             await asyncio.sleep(interval)
 
-    resolve = await target_resolver(cluster, records.management)
+    resolve = await target_resolver(cluster, management)
     targets = [(host, await resolve(host)) for host in hosts]
     async with context.environment.connect(context.common.root, records.settings()) as connections, asyncio.TaskGroup() as group:
         for host, target in targets:
             group.create_task(follow(host, connections.shell(target)))
 
 
-async def _redactor(records: Records, cluster: SealCluster) -> Redactor:
-    """Returns a redactor that also knows what jobs are given, because a script may print it: the cluster's own secrets, and variables whose
-    names look secret."""
-    environments = (cluster.spec.env, *(h.env for h in cluster.spec.hosts), *(i.env for i in cluster.spec.images))
-    values = [value for env in environments for value in secret_values(env)]
-    pki = await records.management.load_pki()
-    if pki is not None:
-        values += [
-            pki.registry_password,
-            *encryption_keys(pki.encryption),
-            *(private for pair in (pki.ca, pki.etcd, pki.proxy, pki.sa) for private in keys(pair)),
-        ]
-    return redact.plus(values)
+async def _learn_secrets(records: Records, cluster: SealCluster) -> Management:
+    """Teaches the mask what jobs are given, because a script may print it. Returns the records, which teach it the rest."""
+    reader = LearningReader(records.management, current_mask())
+    await reader.learn_rest(cluster.spec)
+    pki = await reader.load_pki()
+    if pki is not None:  # logs are shown line by line, so the pattern for whole keys does not find these
+        current_mask().learn(private for pair in (pki.ca, pki.etcd, pki.proxy, pki.sa) for private in keys(pair))
+    return reader.port

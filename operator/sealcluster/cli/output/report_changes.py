@@ -51,7 +51,7 @@ class ReportChanges:
 
     def next(self, report: Report) -> list[Line]:
         """Returns the events since the last report."""
-        return [
+        lines = [
             *self._new_keys(report),
             *(Line("problem", text, "yellow") for text in self._preflight.next(report.view)),
             *self._new_actions(report),
@@ -62,6 +62,7 @@ class ReportChanges:
             *self._new_host_notes(report),
             *self._new_warnings(report),
         ]
+        return [replace(line, text=report.view.mask(line.text)) for line in lines]
 
     def _new_keys(self, report: Report) -> list[Line]:
         found = []
