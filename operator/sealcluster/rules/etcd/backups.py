@@ -11,7 +11,14 @@ from sealcluster.api import duration
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd.snapshots import KEYS_JOB, has_failed_snapshot, has_healthy_member, keys_awaiting_backup, reason_for_snapshot
+from sealcluster.rules.etcd.snapshots import (
+    KEYS_JOB,
+    has_failed_snapshot,
+    has_healthy_member,
+    keys_awaiting_backup,
+    ready_waits_for,
+    reason_for_snapshot,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +77,8 @@ def _source_host(view: ClusterView) -> HostView | None:
     All hosts have snapshots of the same data, so one is enough.
     """
     hosts = [host for host in view.joined_control_plane if host.facts is not None and not host.leaving]
+    if any(ready_waits_for(view, host) for host in hosts):  # the first snapshots are one round, whichever ends first
+        return None
     with_snapshots = [host for host in hosts if _snapshots(host)]
     keys = keys_awaiting_backup(view)
     if keys is not None:
