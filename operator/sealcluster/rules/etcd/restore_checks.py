@@ -11,6 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
+from sealcluster.core.journal_steps import INIT_SCRIPT
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import foreign_members
 from sealcluster.core.requests import refusal_of, unused_value
@@ -32,6 +33,8 @@ from sealcluster.rules.host_removal import acknowledge_command, acknowledged, ou
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 from sealcluster.rules.self_management import command_line_remedy
 
+RESTART_SECONDS = 120.0
+"""The time that an API server gets to answer again after the update of its host."""
 LOST_AFTER = 300.0
 """Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
 BRING_BACK = "bring them back or, if they are lost for good"
@@ -187,7 +190,19 @@ def reason_to_await_kubelets(view: ClusterView) -> Wait | None:
     for name, node in view.cluster.nodes.items():
         if version_numbers(node.version)[:2] > wanted:
             return waits.for_step(f"the kubelet on {name} to return to {view.version}", "rollout", name)
+    restarted = [host for host in view.control_plane if _is_restarting(view, host)]
+    if restarted and not view.cluster.reachable:  # no Node is known now, but the other kubelets can still return
+        return waits.for_time(f"the API server on {restarted[0].name} to answer again", restarted[0].name)
     return None
+
+
+def _is_restarting(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host is being updated, or was so recently that its API server may still be starting."""
+    if any(action.host == host.name and action.disruptive for action in view.running.values()):
+        return True
+    if host.facts is None or not host.done(INIT_SCRIPT):
+        return False
+    return 0 <= view.clock_of(host) - host.facts.journal[INIT_SCRIPT].time < RESTART_SECONDS
 
 
 # --- problems that only a person can solve ----------------------------------------------------------------------------
