@@ -34,6 +34,7 @@ nav:
   - The operator: operator.md
   - A cluster that manages itself: self-managed.md
   - Air gap: airgap.md
+  - Without the sources of images: kept-images.md
   - GitOps: gitops.md
   - Upgrading SealCluster: upgrading.md
 - Prepare:

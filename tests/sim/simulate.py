@@ -5,9 +5,9 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable
 
 from sealcluster.api import SealClusterSpec
-from sealcluster.phases.distribute_registry import copying
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
+from simulator.scenarios import makes_copies
 from simulator.simulation import Operator, Simulation, describe
 
 PATIENCE = 7200.0
@@ -52,9 +52,11 @@ class CheckedSimulation(Simulation):
         return await super().until(holds, limit, operator)
 
     async def settled(self, limit: float = PATIENCE) -> Report:
-        """Wait until the newest spec is applied, removed hosts are released, and the registry has its copies."""
+        """Wait until the newest spec is applied, removed hosts are released, and hosts have their copies of the images."""
         generation = self.desired.generation
-        return await self.until(lambda r: r.view.generation == generation and r.ready and not r.view.leaving and not copying(r.view), limit)
+        return await self.until(
+            lambda r: r.view.generation == generation and r.ready and not r.view.leaving and not makes_copies(r.view), limit
+        )
 
     async def apply(self, spec: SealClusterSpec, limit: float = PATIENCE, **more: object) -> Report:
         """Change the spec and wait until it is applied."""

@@ -35,7 +35,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
-from simulator import add_ons, clock, entry_edits, logins, specs
+from simulator import add_ons, clock, entry_edits, logins, outages, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
@@ -43,7 +43,7 @@ from simulator.model import foreign, lost_nodes, volumes
 from simulator.model.images import FLANNEL, NEWER, ROOTFS
 from simulator.model.machine import Machine
 from simulator.model.programs import DROPPED_GATES
-from simulator.scenarios import Outcome, finish
+from simulator.scenarios import Outcome, finish, makes_copies
 from simulator.simulation import Simulation, describe
 
 DAY = 86400.0
@@ -78,6 +78,8 @@ FIRST_WITH_UPGRADE_CHECKS = 80000
 """From this seed on, an upgrade meets a feature gate that it drops, and a host with pods and volumes is lost."""
 FIRST_WITH_MOVED_ENTRIES = 90000
 """From this seed on, the entries of add-ons with data are renamed, reordered, moved and removed, between the common operations."""
+SEEDS_WITH_OUTAGES = range(110000, 120000)
+"""In these seeds, sources and Secrets vanish, stores are emptied and copies are damaged, between the other operations."""
 SEEDS_WITH_LOGINS = range(60000, 70000)
 """In these seeds, the API server's authentication file is set, changed, refused and removed between the other operations."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
@@ -93,6 +95,8 @@ _ASKED_VERSION = re.compile(r"set spec.images to an image of (v[\d.]*\d)")
 def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     """The numbers of control-plane hosts and workers, and the operations of this seed."""
     rng = random.Random(f"day-two/{seed}")
+    if seed in SEEDS_WITH_OUTAGES:
+        return _drawn_with_outages(rng)
     if seed >= FIRST_WITH_MOVED_ENTRIES:
         return _drawn_with_entries(rng)
     if seed >= FIRST_WITH_EVERYTHING:
@@ -127,6 +131,13 @@ def _drawn_with_entries(rng: random.Random) -> tuple[tuple[int, int], list[str]]
     names = [*rng.choices(tuple(OPERATIONS | EDITS), k=2), *["entry"] * rng.randrange(4, 9)]
     rng.shuffle(names)
     return rng.choice(((1, 0), (1, 0), (1, 1), (3, 0))), ["entries", *names]
+
+
+def _drawn_with_outages(rng: random.Random) -> tuple[tuple[int, int], list[str]]:
+    """Return a size, and operations with outages in between. The last one checks that other work goes on."""
+    names = [*rng.choices(tuple(OPERATIONS | EDITS | ADD_ONS), k=3), *rng.choices(tuple(OUTAGES), k=rng.randrange(3, 6))]
+    rng.shuffle(names)
+    return rng.choice(((1, 0), (1, 0), (1, 1), (3, 0))), ["two-add-ons", *names, "independence"]
 
 
 def _with_add_ons(rng: random.Random, names: list[str]) -> list[str]:
@@ -164,6 +175,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             for name in names:
                 sim.model.note(f"OPERATION {name}")
                 known = OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ENTRIES | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS
+                known |= OUTAGES | AROUND_OUTAGES
                 await known[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
@@ -235,6 +247,9 @@ class Administrator:
             host["maintenance"] = False
         if self._issuer == logins.REFUSED:
             await self.change_logins()
+        if self._sim.seed in SEEDS_WITH_OUTAGES:
+            outages.mend_entries(self._sim, self._spec["images"])
+            self._sim.images.offline &= outages.hosts_have_everything(self._sim, self._spec, self._lost)
         self._give_up_lost_hosts()
         for _ in range(round(PATIENCE * (1 if self._checks.storage is None else 2) / 30)):
             if await self.wait(30, until=lambda report: report.ready and not report.view.leaving):
@@ -635,6 +650,56 @@ class Administrator:
         self._issuer, self._spec["apiServer"] = "", None
         self._apply()
 
+    async def install_add_ons(self) -> None:
+        """Add both add-ons. One takes values from a Secret."""
+        self._spec["images"] += outages.entries(self._sim)
+        self._apply()
+
+    async def switch_sources(self) -> None:
+        """All sources of images vanish, or come back."""
+        self._sim.images.offline = not self._sim.images.offline
+
+    async def replace_pod(self) -> None:
+        """The operator gets a new pod, with an empty store."""
+        await self._sim.operators[-1].kill()
+        self._sim.start()
+
+    async def empty_store(self) -> None:
+        """Somebody deletes the store of the running operator."""
+        self._sim.images.empty_store()
+
+    async def break_entry(self) -> None:
+        """An add-on loses the Secret with its values, or gets a version that does not exist."""
+        outages.break_entry(self._sim, self._rng, self._spec["images"])
+        self._apply()
+
+    async def damage_copy(self) -> None:
+        """The disk of one host changes the description of an image."""
+        outages.damage_description(self._sim, self._rng)
+
+    async def check_independence(self) -> None:
+        """After the repair, and with no source, an empty store and a broken entry: a worker joins, and the other add-on is repaired."""
+        if await self.repair() != "Ready":
+            return
+        self._sim.images.offline = False
+        self._spec["images"] = [
+            *(entry for entry in self._spec["images"] if entry["name"] not in add_ons.NAMES),
+            *outages.entries(self._sim),
+        ]
+        self._apply()
+        await self.repair()
+        await self.replace_pod()  # it reads all descriptions, and so replaces the damaged one that it meets first
+        assert await self.wait(PATIENCE, until=lambda report: report.ready and not makes_copies(report.view))
+        self._sim.images.offline = True
+        await self.replace_pod()
+        outages.break_entry(self._sim, self._rng, self._spec["images"])
+        api, shop = add_ons.api(self._sim), add_ons.deployment("shop")
+        api.delete(shop)
+        self._spec["hosts"].append(specs.host("late", 99, "worker"))
+        self._apply()
+        has_gone_on = await self.wait(PATIENCE, until=lambda _report: "late" in api.kube.nodes and api.find(shop) is not None)
+        assert has_gone_on, f"work that needs nothing of what is missing does not go on; {describe(self._sim.operators[-1].last)}"
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -695,6 +760,17 @@ LOGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "logins": Administrator.change_logins,
     "refused-logins": Administrator.break_logins,
     "removed-logins": Administrator.remove_logins,
+}
+OUTAGES: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "sources": Administrator.switch_sources,
+    "new-pod": Administrator.replace_pod,
+    "emptied-store": Administrator.empty_store,
+    "broken-entry": Administrator.break_entry,
+    "damaged-copy": Administrator.damage_copy,
+}
+AROUND_OUTAGES: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "two-add-ons": Administrator.install_add_ons,
+    "independence": Administrator.check_independence,
 }
 ORIGINS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "built-in": Administrator.new_recipe,

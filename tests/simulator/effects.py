@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
@@ -184,6 +184,10 @@ class _CountedHost:
 
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         return await self._effects.read(lambda: self._inner.missing(digests, tree))
+
+    def read_content(self, digest: str, tree: str, cluster_id: str) -> contextlib.AbstractAsyncContextManager[AsyncIterator[bytes] | None]:
+        self._effects.alive()
+        return self._inner.read_content(digest, tree, cluster_id)
 
     def read_snapshot(self, number: int, cluster_id: str) -> contextlib.AbstractAsyncContextManager[Database]:
         self._effects.alive()

@@ -19,8 +19,10 @@ from sealcluster.api import (
 from sealcluster.core.authorities import in_use, replaced, rotating
 from sealcluster.core.backup_content import object_name
 from sealcluster.core.state import EncryptionRecord
+from sealcluster.core.view import ClusterView
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.etcd_snapshots import request_served
+from sealcluster.phases.keep_images import storing_images
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
@@ -60,6 +62,11 @@ class Outcome:
 def ready(report: Report) -> bool:
     """True if the report says Ready."""
     return report.ready
+
+
+def makes_copies(view: ClusterView) -> bool:
+    """True while hosts get their copies of the registry and of the cluster images. Ready does not wait for that."""
+    return copying(view) or storing_images(view)
 
 
 def create(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -275,11 +282,11 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
 
 async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     """Replace the operator. The new one may save its fencing number, and must change nothing else."""
-    if (last := sim.operators[-1].last) is not None and copying(last.view):
+    if (last := sim.operators[-1].last) is not None and makes_copies(last.view):
         try:
-            await sim.until(lambda report: not copying(report.view), PATIENCE)
+            await sim.until(lambda report: not makes_copies(report.view), PATIENCE)
         except Crash:  # copies of the registry go on after Ready, and so do the effects at which an operator can die
-            await sim.run_until(lambda report: report.ready and not copying(report.view), PATIENCE)
+            await sim.run_until(lambda report: report.ready and not makes_copies(report.view), PATIENCE)
     await sim.operators[-1].kill()
     successor = sim.start()
     await sim.until(ready, PATIENCE)

@@ -126,8 +126,10 @@ class Simulation:
         return [o for o in self.operators if not o.effects.dead and o.task is not None and not o.task.done()]
 
     def start(self, crash_at: CrashAt = 0, side: str = "before", clock_offset: float = 0.0) -> Operator:
-        """Start a new operator with empty memory."""
+        """Start a new operator with empty memory. Its store is empty too, unless another operator still uses that."""
         assert self.desired is not None
+        if not self.alive:
+            self.images.empty_store()
         number = len(self.operators) + 1
         effects = Effects(crash_at, side)
         operator = Operator(f"operator-{number}", effects, VirtualClock(clock_offset))

@@ -52,6 +52,9 @@ another manager. Each value is valid only once."""
 TAKEN_BACK_ANNOTATION = f"{GROUP}/taken-back"
 """Set by `sealcluster take-back`: the command line manages the cluster, and the operator leaves it alone."""
 
+SUPPLIED_IMAGES_ANNOTATION = f"{GROUP}/supplied-images"
+"""Set by the command line: digests of images that it has put on the hosts, because the operator cannot reach their sources."""
+
 ACCEPT_ANNOTATION = f"{GROUP}/accept"
 """Names of the differences that the conversion of an adopted cluster may make, separated by commas. `*` stands for any text, and
 `<host>=<name>` accepts a difference on one host only."""

@@ -193,18 +193,20 @@ class SealClusterSpec(ApiModel):
         staying = (image for image in self.images if not image.is_removed)
         return [image.name for image in staying if any(source.place == place for source in image.values_from or ())]
 
-    def referenced_texts(self, *, values: bool = True) -> tuple[tuple[str, str, str], ...]:
-        """Returns kind, name and key of each text that the spec takes from a Secret or ConfigMap, without duplicates.
-
-        Without `values`, those that only add-ons need are left out.
-        """
-        found = [config.data_from.place for config in self.configs if config.data_from is not None]
-        if values:
-            found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
+    def registry_places(self) -> list[tuple[str, str, str]]:
+        """Returns kind, name and key of each login and certificate in `registries`."""
         servers = (server for registry in self.registries or () for server in (registry, *registry.mirrors))
-        found += [place for server in servers for place in server.places]
-        found += self.api_server_places().values()
-        if self.rollout.task is not None:
-            reference = self.rollout.task.config_map_key_ref
-            found.append(("ConfigMap", str(reference.name), str(reference.key)))
-        return tuple(dict.fromkeys(found))
+        return [place for server in servers for place in server.places]
+
+    def task_places(self) -> list[tuple[str, str, str]]:
+        """Returns kind, name and key of the script of `rollout.task`, if there is one."""
+        if self.rollout.task is None:
+            return []
+        reference = self.rollout.task.config_map_key_ref
+        return [("ConfigMap", str(reference.name), str(reference.key))]
+
+    def referenced_texts(self) -> tuple[tuple[str, str, str], ...]:
+        """Returns kind, name and key of each text that the spec takes from a Secret or ConfigMap, without duplicates."""
+        found = [config.data_from.place for config in self.configs if config.data_from is not None]
+        found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
+        return tuple(dict.fromkeys([*found, *self.registry_places(), *self.api_server_places().values(), *self.task_places()]))

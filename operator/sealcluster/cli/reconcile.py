@@ -14,7 +14,7 @@ from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message, remedy_after_stop
 from sealcluster.cli.hosts.targets import mention_proxy
-from sealcluster.cli.input.own_operator import refuse_other_version, refuse_unreachable_images
+from sealcluster.cli.input.own_operator import refuse_other_version
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.lost_records import former_cluster
@@ -72,7 +72,6 @@ def apply_request(
         if _is_outdated(context, records, before, request):
             raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
         validate_request(context, records, before, request.cluster)
-        refuse_unreachable_images(request.cluster.spec, _settings(records, request))
         _check_lost_hosts(context, records, request.cluster, wait)
         cluster = _store(context, records, before, request)
         if acknowledged:
@@ -133,7 +132,6 @@ def _apply_inside(
     if _is_outdated(context, records, before, request):
         raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
     validate_request(context, records, before, request.cluster)
-    refuse_unreachable_images(request.cluster.spec, _settings(records, request))
     _check_lost_hosts(context, records, request.cluster, wait)
     records.store_settings(_settings(records, request))
     return changes.change(context, records, with_credentials(records, request), wait, output, stored)

@@ -17,6 +17,7 @@ from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
+from sealcluster.phases.keep_images import storing_images
 from sealcluster.rules.host_removal import ineffective_acknowledgement
 
 
@@ -103,7 +104,7 @@ def is_finished(report: Report) -> bool:
         return report.released or _needs_user(report)
     if former_cluster(report.view) is not None:
         return True
-    if saving_keys(report.view) or (report.ready and copying(report.view)):
+    if saving_keys(report.view) or (report.ready and (copying(report.view) or storing_images(report.view))):
         return False
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
 

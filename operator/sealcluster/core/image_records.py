@@ -28,6 +28,8 @@ class Request:
     """Only for the name of a built-in image, and for a chart."""
     recorded_scan: str = ""
     """For a chart, `ImageRecord.scan` of the record that still holds."""
+    description: str = ""
+    """Digest of the description that hosts keep of the image; empty if they keep none."""
 
 
 def request_for(state: StateRecord, image: ClusterImage, arch: str, provisional: str = "") -> Request:
@@ -37,7 +39,8 @@ def request_for(state: StateRecord, image: ClusterImage, arch: str, provisional:
     if is_chart(ref):
         return _chart_request([record, state.images.get(name)], image, arch, provisional)
     if is_built_in(ref) and image.recipe is None and _means_docker_hub(state, record, ref):
-        return Request(name, ref, state.image_digest(name, ref, arch), Origin(docker_hub=True))
+        latest = state.images.get(name)
+        return _request(latest if latest and not latest.recipe else None, name, ref, arch, Origin(docker_hub=True))
     same_recipe = record is not None and image.recipe in (None, record.recipe)
     return _request(record if same_recipe else None, name, ref, arch, Origin(image.recipe or 0))
 
@@ -94,7 +97,7 @@ def _chart_request(records: list[ImageRecord | None], image: ClusterImage, arch:
     # Earlier releases bundled charts with their default values, which is right only for an entry that sets nothing.
     is_settled = record in final or (record in earlier and not scan.settings)
     origin = Origin(inputs=record.inputs.get(arch, {}), scan=replace(scan, provisional=not is_settled))
-    return Request(image.name, image.ref, record.digests.get(arch, ""), origin, record.scan)
+    return Request(image.name, image.ref, record.digests.get(arch, ""), origin, record.scan, record.descriptions.get(arch, ""))
 
 
 def scan_to_record(entry: ClusterImage, request: Request, image: ImageInfo, provisional: str) -> str:
@@ -118,21 +121,47 @@ def step_request(record: ImageRecord | None, rootfs: ImageInfo, ref: str, arch: 
     return _request(record, rootfs.name, ref, arch, Origin(recipe, docker_hub=on_docker_hub))
 
 
-def recorded(record: ImageRecord | None, image: ImageInfo, arch: str, scan: str = "") -> ImageRecord:
+def request_of_record(record: ImageRecord, name: str, arch: str) -> Request:
+    """Return the request for exactly the image of this record, whatever the spec says now."""
+    request = _request(record, name, record.ref, arch, Origin())
+    return replace(request, origin=Origin(inputs=record.inputs.get(arch, {}))) if is_chart(record.ref) else request
+
+
+def request_again(image: ImageInfo) -> Request:
+    """Return the request for exactly this image."""
+    inputs = {item.source: item.digest for item in inputs_of(image)}
+    record = ImageRecord(image.ref, {image.arch: image.digest}, recipe_of(image), {image.arch: inputs})
+    return request_of_record(record, image.name, image.arch)
+
+
+def is_known_application(state: StateRecord, entry: ClusterImage) -> bool:
+    """Return True if the entry is known to be an application without its image, so that it puts nothing into a host's root file system."""
+    return is_chart(entry.ref) or bool(add_on_name(entry.ref)) or entry.name in state.guests
+
+
+def settings_of(entry: ClusterImage) -> str:
+    """Return what chooses the content of an entry's image besides its reference."""
+    return str(entry.recipe) if entry.recipe else scan_digest(entry)
+
+
+def recorded(record: ImageRecord | None, image: ImageInfo, arch: str, scan: str = "", description: str = "") -> ImageRecord:
     """The record with this image. What it had for other architectures stays if reference and recipe are the same."""
     recipe = recipe_of(image) if is_built_in(image.ref) else 0
     if record is None or (record.ref, record.recipe, record.scan) != (image.ref, recipe, scan):
         record = ImageRecord(image.ref, recipe=recipe, scan=scan)
     inputs = {arch: {item.source: item.digest for item in inputs_of(image)}} if recipe or scan else {}
-    return replace(record, digests={**record.digests, arch: image.digest}, inputs={**record.inputs, **inputs})
+    descriptions = {**record.descriptions, arch: description} if description else record.descriptions
+    return replace(record, digests={**record.digests, arch: image.digest}, inputs={**record.inputs, **inputs}, descriptions=descriptions)
 
 
 def _record_for(state: StateRecord, image: ClusterImage, arch: str) -> ImageRecord | None:
-    """Return the record of this entry. An edit that is taken back before the control plane has followed means what still runs."""
+    """Return the record of this entry. An edit that is taken back means what still runs, or what ran before the upgrade."""
     latest, ran = state.images.get(image.name), state.ran.images.get(image.name)
     entries = ((entry["name"], entry["ref"], entry.get("recipe")) for entry in state.ran.spec.get("images", ()))
     if ran is None or ran.ref != image.ref or (image.name, image.ref, image.recipe) not in entries:
-        return latest
+        is_changed = latest is not None and latest.ref != image.ref
+        former = (record for record in state.former_rootfs.values() if is_changed and record.ref == image.ref)
+        return next(former, latest)
     same_image = latest is not None and (latest.ref, latest.recipe) == (ran.ref, ran.recipe)
     return latest if same_image and arch not in ran.digests else ran
 
@@ -141,7 +170,8 @@ def _request(record: ImageRecord | None, name: str, ref: str, arch: str, new: Or
     if record is None or record.ref != ref:
         return Request(name, ref, "", new if is_built_in(ref) else None)
     origin = Origin(record.recipe, record.inputs.get(arch, {}), docker_hub=not record.recipe)
-    return Request(name, ref, record.digests.get(arch, ""), origin if is_built_in(ref) else None)
+    description = record.descriptions.get(arch, "")
+    return Request(name, ref, record.digests.get(arch, ""), origin if is_built_in(ref) else None, description=description)
 
 
 def _means_docker_hub(state: StateRecord, record: ImageRecord | None, ref: str) -> bool:

@@ -15,6 +15,7 @@ from sealcluster.core.gates import GateVerdict
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import NETWORK, VERSION, ImageInfo, RegistryTree
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
+from sealcluster.core.kept_images import DamagedCopy
 from sealcluster.core.masking import SecretMask
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
@@ -84,6 +85,10 @@ class ObservedCluster:
     """Rootfs images of the minor versions that control planes take before that of `images`, by architecture, ascending."""
     destinations: Mapping[str, ImageInfo] = field(default_factory=dict)
     """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
+    unavailable: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """By architecture and name: why the image of an entry cannot be had. `images` lacks it, or has the one that it had before."""
+    damaged_copies: tuple[DamagedCopy, ...] = ()
+    """What this operator has found damaged on hosts."""
     cluster: ClusterFacts = field(default_factory=ClusterFacts)
     network: NetworkVerdict = field(default_factory=NetworkVerdict)
     gates: GateVerdict | None = None
@@ -357,6 +362,21 @@ class ObservedCluster:
         node = self.node(host)
         found = VERSION.search(image.rpartition(":")[2]) or VERSION.search(node.version if node else "")
         return found.group() if found else self.state.version
+
+    def why_unavailable(self, name: str) -> str:
+        """Why the image that this entry asks for cannot be had; empty if it can."""
+        return next((errors[name] for errors in self.unavailable.values() if name in errors), "")
+
+    @cached_property
+    def unknown_images(self) -> tuple[str, ...]:
+        """Names of the entries of which `images` has nothing for some architecture, not even a former image."""
+        known = {(arch, image.name) for arch, images in self.images.items() for image in images}
+        return tuple(dict.fromkeys(name for arch, errors in self.unavailable.items() for name in errors if (arch, name) not in known))
+
+    @property
+    def unknown_installation(self) -> str:
+        """An installed application whose container images are unknown; empty: none. A registry that is filled now would lack them."""
+        return next((name for name in self.unknown_images if name in self.state.guests), "")
 
     @cached_property
     def any_images(self) -> tuple[ImageInfo, ...]:

@@ -131,6 +131,14 @@ CONNECT = "connect"
 """Phase of the problem of a host that cannot be observed."""
 
 
+class TextUse(Enum):
+    """What the spec takes a text from a Secret or ConfigMap for, if only a few phases need it."""
+
+    API_SERVER = auto()
+    REGISTRIES = auto()
+    TASK = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class Problem:
     """Something that prevents a phase from finishing, with everything a person needs to know."""
@@ -149,7 +157,9 @@ class Problem:
     excludes: bool = False
     """True if the host is left out until somebody changes it. Such hosts are observed often."""
     missing_text: bool = False
-    """True if a text that the spec refers to cannot be read. Phases that need no texts go on."""
+    """True if a text cannot be read that may belong to the files of hosts. Phases that need no texts go on."""
+    text_use: TextUse | None = None
+    """Set if a text with this use cannot be read. Only the phases that name the use wait."""
     subject: str = ""
     """The image that it is about, if any."""
 

@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.generation import Generation
+from sealcluster.core.images import ImageInfo
 
 FORMAT = 1
 TAKEOVERS = 1000
@@ -27,6 +28,8 @@ KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
 UNKNOWN_MACHINE = "unknown"
 """Machine ID of a host that did not answer when the records were rebuilt from other hosts."""
+_ONLY_IF_SET = frozenset({"abandoned", "descriptions", "former_rootfs", "keeps_images"})
+"""Fields that are stored only with a value. Otherwise the copy of the records on the hosts of every earlier cluster would be out of date."""
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
 
@@ -136,6 +139,13 @@ class ImageRecord(Record):
     """Digests of what a built-in image was assembled from, by architecture and source. They let an empty store build the same image."""
     scan: str = ""
     """For a chart: digest of the settings that chose its container images."""
+    descriptions: Mapping[str, str] = field(default_factory=dict)
+    """SHA-256 (hex) of the description that hosts keep of the image, by architecture (`core.kept_images`)."""
+
+    def description_of(self, image: ImageInfo, arch: str) -> str:
+        """Return the digest of the image's description; empty if this is the record of another image, or has none."""
+        is_same = self.ref == image.ref and self.digests.get(arch) == image.digest
+        return self.descriptions.get(arch, "") if is_same else ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -264,6 +274,10 @@ class StateRecord(Record):
     upgrade_path: Mapping[str, ImageRecord] = field(default_factory=dict)
     """Rootfs images of the minor versions between the running one and the spec's, by minor version (``v1.35``). They stay until every host has
     passed them."""
+    former_rootfs: Mapping[str, ImageRecord] = field(default_factory=dict)
+    """Rootfs images from before upgrades, by Kubernetes version. Hosts keep them while a snapshot leads back to that version."""
+    keeps_images: bool = False
+    """True if hosts keep a copy of the images. Clusters of earlier releases get it with their next change or retry."""
     made_from: Mapping[str, str] = field(default_factory=dict)
     """Spec fields that are fixed after creation, with their values at the start of `kubeadm init` (`api.made_from`). Empty in records of releases
     that did not store them."""
@@ -449,7 +463,8 @@ class StateRecord(Record):
         data["flag_check"] = _parse(FlagCheck, data.get("flag_check", {}))
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
-        for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), (ImageRecord, "images"), (ImageRecord, "upgrade_path")):
+        of_images = ((ImageRecord, name) for name in ("images", "upgrade_path", "former_rootfs"))
+        for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), *of_images):
             data[name] = {key: _parse(kind, record) for key, record in data.get(name, {}).items()}
         return _parse(cls, data)
 
@@ -470,6 +485,4 @@ def _names(kind: type[Record]) -> frozenset[str]:
 def _fields(record: Record) -> dict[str, Any]:
     """What is stored of a record. Unlike `dataclasses.asdict`, it does not copy nested values."""
     stored = {**record.unknown, **{name: getattr(record, name) for name in _names(type(record))}}
-    if isinstance(record, GuestRecord) and not record.abandoned:
-        del stored["abandoned"]  # or the copy of the records on the hosts of every earlier cluster would be out of date
-    return stored
+    return {name: value for name, value in stored.items() if value or name not in _ONLY_IF_SET}

@@ -13,7 +13,9 @@ from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SealClusterSpec
 from sealcluster.core.errors import SealError
+from sealcluster.core.kept_images import Supplied
 from sealcluster.core.plan import Action, PhasePlan, Problem
+from sealcluster.core.ports import Progress
 from sealcluster.core.requests import with_approval
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -24,6 +26,7 @@ from sealcluster.engine.budgets import Budgets, Limits
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
+from sealcluster.engine.image_sources import ImageSources
 from sealcluster.engine.knowledge import still_observed
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
@@ -33,7 +36,8 @@ from sealcluster.engine.progress_deadline import ProgressDeadline
 from sealcluster.engine.records_guard import RecordsGuard, phases_to_cancel, plans_under_hold
 from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.engine.scheduler import Scheduler
-from sealcluster.engine.state_store import StateStore, with_accepted
+from sealcluster.engine.state_store import StateStore, is_change, with_accepted
+from sealcluster.engine.supply import supply
 from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.pull_images import pull_action
 from sealcluster.rules.gates import waits_at_gates
@@ -82,14 +86,17 @@ class Engine:
         self._wanted = desired
         self._follows_running_spec = False
         """True while the observer has the spec that ran instead of the wanted one."""
+        self._was_retried = bool(desired.retry) and not desired.keeps_annotations
+        """True once a person has asked this engine for a retry. An operator may have served its annotation long ago."""
         self._guard = RecordsGuard(self._observer)
         self._listener = listener
         self._planner = Planner(phases)
         self._reference_watch = ReferenceWatch(self._observer.ports.management, ports.clock, self._observer.config_texts)
         self._failure_log = FailureLog(ports.management, ports.clock)
         self._results = ActionResults(self._observer, self._failure_log)
-        self._resolver = ImageResolver(self._observer, self._reference_watch)
-        self._executor = Executor(self._observer, self._state_store, ports.management, ports.images, ports.backups)
+        sources = ImageSources(self._observer, self._reference_watch)
+        self._resolver = ImageResolver(self._observer, sources)
+        self._executor = Executor(self._observer, self._state_store, ports.management, sources.content, ports.backups)
         self._scheduler = Scheduler(self._observer, self._executor, self._planner, self._results, self._resolver.resolve)
         self._pace = pace or Pace()
         self._background = BackgroundObserver(self._observer)
@@ -112,6 +119,7 @@ class Engine:
         if desired.spec.paused:  # before the next pass, which first observes every host
             self._scheduler.pause()
         if desired.retry and desired.retry != old.retry:
+            self._was_retried = True
             self._observer.retried_at = self._ports.clock.now()
         if _causes_of_retry(old) != _causes_of_retry(desired):
             self._observer.reset_backoff()
@@ -128,14 +136,7 @@ class Engine:
         `backups`: also list the backups in the S3 store. `previews`: also find out what the actions take over and delete.
         """
         self._observer.network.conclusive = True
-        await self._state_store.peek()
-        await self._observer.observe_all()
-        view = self._observer.view({})
-        for arch in _architectures_to_pull(view):
-            try:
-                await self._resolver.resolve(arch)
-            except SealError as error:  # an image that cannot be pulled is a problem of the plan, not its end
-                self._results.failed(pull_action(arch), error)
+        await self._observe_with_images()
         await self._observer.observe_all()
         await self._state_store.peek()  # its manager may have shown the hosts a new generation meanwhile
         while await self._guard.review(self._observer.view({})):
@@ -153,6 +154,25 @@ class Engine:
             plans = {name: await self._planner.phases[name].preview(self._executor, view, plan) for name, plan in plans.items()}
         return make_report(view, self._planner.phases, plans, {}, {})
 
+    async def supply(self, progress: Progress | None = None) -> tuple[list[Supplied], list[Problem]]:
+        """Put the spec's images on the hosts, for the operator that manages the cluster. Return them, and why others cannot be had."""
+        try:
+            await self._observe_with_images(progress)
+            supplied = await supply(self._executor, self._observer.view({}), self._resolver.wanted, progress)
+        finally:
+            await self._resolver.free_content()
+        return supplied, [failure.problem for failure in self._observer.failures.values()]
+
+    async def _observe_with_images(self, progress: Progress | None = None) -> None:
+        """Read the records without taking them over, observe everything, and get the images."""
+        await self._state_store.peek()
+        await self._observer.observe_all()
+        for arch in _architectures_to_pull(self._observer.view({})):
+            try:
+                await self._resolver.resolve(arch, progress)
+            except SealError as error:  # an image that cannot be pulled is a problem of the plan, not its end
+                self._results.failed(pull_action(arch), error)
+
     async def run(self, until: Callable[[Report], bool] | None = None) -> Report:
         """Reconcile until `until` returns True (CLI) or for ever (operator), and return the last report.
 
@@ -167,8 +187,7 @@ class Engine:
         try:
             await self._state_store.acquire(self._ports.new_id, self._accept)
             self._follow_wanted()
-            # Only a command asks for a retry at its start: the operator may have served its annotation long ago.
-            if self._wanted.retry and not self._wanted.keeps_annotations:
+            if self._was_retried:
                 self._observer.retried_at = self._ports.clock.now()
             await self._observer.observe_first()
             self._resolver.forget_outdated()
@@ -217,6 +236,8 @@ class Engine:
         record = with_approval(record, desired.annotations)
         if desired.refused or desired.deleting:
             return record
+        if not record.keeps_images and (self._was_retried or is_change(record, desired.spec)):
+            record = replace(record, keeps_images=True)
         return with_accepted(record, desired.spec)
 
     def _failing_spec(self) -> SealClusterSpec | None:

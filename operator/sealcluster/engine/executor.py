@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
+from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
@@ -18,7 +19,7 @@ from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import OWN_FAILURE, PIECE, File, Job, JobResult, Pieces, PutFiles
-from sealcluster.core.ports import PKI, Backups, Fence, Images, Management, Progress, Records, Workload
+from sealcluster.core.ports import PKI, Backups, Fence, Management, PartFiles, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
@@ -49,7 +50,7 @@ class Executor:
         observer: Observer,
         state_store: StateStore,
         management: Management,
-        images: Images,
+        images: PartFiles,
         backups: Backups,
     ) -> None:
         self._observer = observer
@@ -59,6 +60,7 @@ class Executor:
         self._backups = backups
         self._attempts: dict[tuple[str, str], int] = {}
         self._pieces: dict[str, Pieces] = {}
+        self._sending: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
         self._hashing = asyncio.Lock()
         self._plan: ClusterView | None = None
         self._fenced_hosts: set[str] = set()
@@ -175,7 +177,8 @@ class Executor:
         meter = UploadMeter(self._sizes(digests), progress, monotonic)
 
         async def send_one(digest: str) -> int:
-            async with slots, self._images.open_part(digest) as path:
+            # Two actions may bring the same part to a host, which takes only one transfer of it at a time.
+            async with self._sending.setdefault((host, digest), asyncio.Lock()), slots, self._images.open_part(digest) as path:
                 meter.expect(digest, path.stat().st_size)
                 return await port.send(digest, path, self._state_store.state.cluster_id, partial(meter.stored, digest))
 

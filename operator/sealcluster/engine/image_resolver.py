@@ -2,95 +2,177 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
+from functools import partial
 
 from sealcluster.api import ClusterImage, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import collision, is_built_in, recipe_of
-from sealcluster.core.errors import TerminalError
-from sealcluster.core.image_records import Request, provisional_digest, recorded, request_for, scan_to_record, step_request
+from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.image_records import (
+    Request,
+    is_known_application,
+    provisional_digest,
+    recorded,
+    request_for,
+    request_of_record,
+    scan_to_record,
+    step_request,
+)
 from sealcluster.core.images import ImageInfo, version_numbers
-from sealcluster.core.ports import Progress, PullAuth
-from sealcluster.core.state import StateRecord
+from sealcluster.core.kept_images import description_digest
+from sealcluster.core.ports import Progress
+from sealcluster.core.state import ImageRecord, StateRecord
 from sealcluster.core.upgrade_path import minor, minors_between, next_stage
+from sealcluster.engine.image_sources import Access, ImageSources
 from sealcluster.engine.observer import Observer
-from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.rules.add_ons.chart_scans import scan_with_values
 from sealcluster.rules.add_ons.checks import check_new_cluster
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 
+log = logging.getLogger("sealcluster.engine")
+
 _Pull = Callable[[Request], Awaitable[ImageInfo]]
+
+
+@dataclass
+class _Entries:
+    """What the entries of `spec.images` have yielded for one architecture."""
+
+    images: list[ImageInfo] = field(default_factory=list)
+    """In the order of the spec. An entry whose image cannot be had is missing, or has the image that it had before."""
+    scans: dict[str, str] = field(default_factory=dict)
+    """`ImageRecord.scan` of the entries that have the image that they ask for."""
+    errors: dict[str, SealError] = field(default_factory=dict)
+    """Why the others have not."""
+
+    @property
+    def wanted(self) -> list[ImageInfo]:
+        """The images that are those which their entries ask for."""
+        return [image for image in self.images if image.name in self.scans]
 
 
 class ImageResolver:
     """Keeps `Observer.images` up to date."""
 
-    def __init__(self, observer: Observer, reference_watch: ReferenceWatch) -> None:
+    def __init__(self, observer: Observer, sources: ImageSources) -> None:
         self._observer = observer
-        self._reference_watch = reference_watch
+        self._sources = sources
+        self.wanted: dict[str, tuple[ImageInfo, ...]] = {}
+        """By architecture: the images that the spec asks for, and all that lie on the way to its version."""
 
     async def resolve(self, arch: str, progress: Progress | None = None) -> None:
-        """Pull the images for an architecture and keep their metadata.
+        """Get the images for an architecture and keep their metadata.
 
         The state record holds the digest of each reference before anything else uses it. Without it, a tag that is
         pushed again would run an application's commands again at the next start.
+
+        If only applications of a running cluster cannot be had, the other images are kept before the error is raised.
         """
-        desired = self._observer.desired
-        ports = self._observer.ports
-        auth = PullAuth()
-        if desired.spec.pull_secret_refs:
-            await self._reference_watch.used(desired.spec)
-            auth = await ports.management.pull_auth([str(secret.name) for secret in desired.spec.pull_secret_refs])
+        spec = self._observer.desired.spec
+        access = await self._sources.access(progress)
         texts = dict(self._observer.config_texts)
-        refs = _references(desired.spec, texts)
-        requests = [request_for(self._observer.state, image, arch, provisional_digest(image, texts)) for image in desired.spec.images]
-        await ports.images.release(self, keep=_images_in_use(requests, self._observer.state))
-
-        async def pull(request: Request) -> ImageInfo:
-            more = {} if request.origin is None else {"origin": request.origin}
-            return await ports.images.resolve(
-                request.name,
-                request.ref,
-                arch,
-                auth,
-                progress,
-                digest=request.digest,
-                user=self,
-                **more,
-            )
-
-        infos: list[ImageInfo] = []
-        scans: dict[str, str] = {}
-        for entry, request in zip(desired.spec.images, requests, strict=True):
-            complete = self._with_values(request, entry, infos)
-            info = await pull(complete)
-            infos.append(info)
-            scans[info.name] = scan_to_record(entry, complete, info, provisional_digest(entry, texts))
+        refs = self._current_references()
+        await self._sources.release(keep=_images_in_use(spec, self._observer.state))
+        pull = partial(self._sources.image, arch=arch, access=access)
+        entries = await self._resolve_entries(spec, texts, arch, pull)
         if refs != self._current_references():
             return  # the next pass pulls the new images
+        infos = entries.images
         if problem := collision(infos):
             remedy = "build one of them with the container image named by digest"
             raise TerminalError(problem, reason=Reason.UNSUPPORTED_IMAGE, remedy=remedy)
-        path = await self._upgrade_path(infos, arch, auth, pull)
+        path = await self._upgrade_path(infos, arch, access, pull)
         stage, between = next_stage(infos, path)
         self._check_rendering(arch, stage)
+        descriptions = self._describe([*infos, *path])
         if not self._observer.state_store.read_only:
-            await self._observer.state_store.update(lambda state: _with_images(state, scans, arch, infos, path))
+            await self._observer.state_store.update(lambda state: _with_images(state, entries, arch, path, descriptions))
             if refs != self._current_references():
                 return
+        self.wanted[arch] = (*entries.wanted, *path)
         self._observer.images[arch] = stage
         self._observer.intermediate[arch] = between
+        self._observer.unavailable[arch] = {name: error.message for name, error in entries.errors.items()}
         self._observer.destinations.pop(arch, None)
         later_rootfs = (image for image in infos if image.type == "rootfs" and image not in stage)
         if destination := next(later_rootfs, None):
             self._observer.destinations[arch] = destination
         self._observer.image_refs = (*refs, *_path_references(self._observer.state))
         self._observer.check_certificates()  # the version decides which ones hosts need
+        if entries.errors:
+            raise next(iter(entries.errors.values()))
+
+    async def _resolve_entries(self, spec: SealClusterSpec, texts: Mapping[tuple[str, str, str], str], arch: str, pull: _Pull) -> _Entries:
+        """Get the image of each entry. Raises the error of one without which nobody can tell what hosts must have."""
+        state = self._observer.state
+        entries = _Entries()
+        for entry in spec.images:
+            provisional = provisional_digest(entry, texts)
+            try:
+                request = self._with_values(request_for(state, entry, arch, provisional), entry, entries.images)
+                info = await pull(request)
+            except SealError as error:
+                await self._go_on_without(entry, error, entries, arch, pull)
+                continue
+            entries.images.append(info)
+            entries.scans[info.name] = scan_to_record(entry, request, info, provisional)
+        if entries.errors and _rootfs(entries.images) is None:
+            raise next(iter(entries.errors.values()))
+        return entries
+
+    async def _go_on_without(self, entry: ClusterImage, error: SealError, entries: _Entries, arch: str, pull: _Pull) -> None:
+        """Note that an application of a running cluster cannot be had, or raise the error of any other entry.
+
+        The image that it had before takes its place, so that the registry's content stays as it is.
+        """
+        state = self._observer.state
+        record = state.images.get(entry.name)
+        is_new_architecture = record is not None and arch not in record.digests
+        if not state.init.initialized or is_new_architecture:
+            raise error
+        is_new_entry = record is None and bool(state.images)
+        if not is_new_entry and not is_known_application(state, entry):
+            raise error
+        former = await self._former_image(record, entry, arch, pull)
+        if former is not None:
+            entries.images.append(former)
+        is_not_needed = entry.is_removed and (former is not None or entry.name not in state.guests)
+        if not is_not_needed:
+            entries.errors[entry.name] = error
+
+    async def _former_image(self, record: ImageRecord | None, entry: ClusterImage, arch: str, pull: _Pull) -> ImageInfo | None:
+        """Return the image on record for an entry that now asks for another one; None if that cannot be had either."""
+        if record is None:
+            return None
+        asked = request_for(self._observer.state, entry, arch, provisional_digest(entry, self._observer.config_texts))
+        former = request_of_record(record, entry.name, arch)
+        if (asked.ref, asked.digest) == (former.ref, former.digest):
+            return None
+        try:
+            return await pull(former)
+        except SealError as error:  # the status has the error of the image that is asked for
+            log.info("getting the former image of %s: %s", entry.name, error.message)
+            return None
+
+    def _describe(self, images: Iterable[ImageInfo]) -> dict[tuple[str, str], str]:
+        """Return the digests of these images' descriptions, by name and reference; none if hosts keep no images."""
+        state = self._observer.state
+        if not state.keeps_images and not self._observer.state_store.read_only:
+            return {}
+        descriptions = {}
+        for image in images:
+            descriptions[image.name, image.ref] = description_digest(image)
+            self._sources.content.remember(descriptions[image.name, image.ref], image)
+        return descriptions
 
     def _current_references(self) -> tuple[tuple[str, str], ...]:
-        return _references(self._observer.desired.spec, self._observer.config_texts)
+        """Return all that the resolved images and their records depend on, apart from the upgrade path."""
+        keeping = ("", "kept by hosts" if self._observer.state.keeps_images else "")
+        return (*_references(self._observer.desired.spec, self._observer.config_texts), keeping)
 
     def _check_rendering(self, arch: str, images: tuple[ImageInfo, ...]) -> None:
         """Raise SealError if kubeadm's configuration, or a new cluster's add-ons, cannot be rendered from these images.
@@ -120,7 +202,7 @@ class ImageResolver:
 
     async def free_content(self) -> None:
         """Free the images' content in the store. Call it when the engine ends."""
-        await self._observer.ports.images.release(self)
+        await self._sources.release()
 
     def forget_outdated(self) -> None:
         """Forget all images if a reference in the spec has changed, or a stage of an upgrade has ended."""
@@ -129,13 +211,14 @@ class ImageResolver:
             self._observer.images.clear()
             self._observer.intermediate.clear()
             self._observer.destinations.clear()
+            self._observer.unavailable.clear()
             self._observer.image_refs = ()
 
     async def _upgrade_path(
         self,
         infos: Sequence[ImageInfo],
         arch: str,
-        auth: PullAuth,
+        access: Access,
         pull: _Pull,
     ) -> tuple[ImageInfo, ...]:
         """Return the rootfs images of the minor versions between the running one and the spec's, ascending.
@@ -160,7 +243,7 @@ class ImageResolver:
         if _has_recorded_ref(state, rootfs) and set(needed) <= state.upgrade_path.keys():
             chosen = dict(_path_references(state))
         else:
-            chosen = await self._choose_path(rootfs, arch, auth, pull)
+            chosen = await self._choose_path(rootfs, arch, access, pull)
         path = []
         for number, ref in chosen.items():
             info = await pull(step_request(state.upgrade_path.get(number), rootfs, ref, arch))
@@ -168,27 +251,27 @@ class ImageResolver:
             path.append(info)
         return tuple(sorted(path, key=lambda info: version_numbers(info.version)))
 
-    async def _choose_path(self, rootfs: ImageInfo, arch: str, auth: PullAuth, pull: _Pull) -> dict[str, str]:
+    async def _choose_path(self, rootfs: ImageInfo, arch: str, access: Access, pull: _Pull) -> dict[str, str]:
         """Return the reference of an image for each minor version that the upgrade passes through.
 
-        Those that the spec lists come first. For the other versions, it is the newest patch in the same repository.
+        Those that the spec lists or a command has supplied come first. For the other versions, it is the newest patch in the same repository.
         """
         running = self._observer.state.version
         kubelets = (node.version for node in self._observer.cluster.nodes.values())
         wanted = minors_between(running, kubelets, rootfs.version)
         if not wanted:
             return {}
-        images = self._observer.ports.images
         entry = next(image for image in self._observer.desired.spec.images if image.name == rootfs.name)
         found = {}
-        for ref in entry.intermediate_refs:
+        supplied = [image.ref for image in self._sources.supplied(rootfs.name, arch)]
+        for ref in (*(supplied if rootfs.ref in supplied else ()), *entry.intermediate_refs):
             info = await pull(step_request(None, rootfs, str(ref), arch))
             _require_rootfs(info)
             found[minor(info.version)] = info.ref
         if not found.keys() >= set(wanted):
             on_docker_hub = is_built_in(rootfs.ref) and not recipe_of(rootfs)
             full_ref = f"docker.io/library/{rootfs.ref}" if on_docker_hub else rootfs.ref
-            newest = await images.newest_patches(full_ref, auth)
+            newest = await self._sources.newest_patches(full_ref, access)
             found = {**newest, **found}
         missing = [number for number in wanted if number not in found]
         if missing:
@@ -244,12 +327,12 @@ def _path_references(state: StateRecord) -> tuple[tuple[str, str], ...]:
     return tuple(sorted((number, record.ref) for number, record in state.upgrade_path.items()))
 
 
-def _images_in_use(requests: Sequence[Request], state: StateRecord) -> list[tuple[str, str]]:
+def _images_in_use(spec: SealClusterSpec, state: StateRecord) -> list[tuple[str, str]]:
     """Return the names and references whose content must stay in the store: the spec's, and the upgrade path's."""
     path_refs = [ref for _, ref in _path_references(state)]
     in_use: list[tuple[str, str]] = []
-    for request in requests:
-        in_use.extend((request.name, ref) for ref in (request.ref, *path_refs))
+    for entry in spec.images:
+        in_use.extend((entry.name, ref) for ref in (entry.ref, *path_refs))
     return in_use
 
 
@@ -261,22 +344,34 @@ def _has_recorded_ref(state: StateRecord, info: ImageInfo) -> bool:
 
 def _with_images(
     state: StateRecord,
-    scans: Mapping[str, str],
+    entries: _Entries,
     arch: str,
-    infos: Sequence[ImageInfo],
     path: Sequence[ImageInfo],
+    descriptions: Mapping[tuple[str, str], str],
 ) -> StateRecord:
     """Return the state record with these images, their upgrade path, and the version at which that path starts."""
-    images = {info.name: recorded(state.images.get(info.name), info, arch, scans[info.name]) for info in infos}
-    steps = {}
-    for info in path:
-        number = minor(info.version)
-        steps[number] = recorded(state.upgrade_path.get(number), info, arch)
-    is_same_target = all(_has_recorded_ref(state, info) for info in infos if info.type == "rootfs")
-    if is_same_target:
+
+    def with_image(record: ImageRecord | None, image: ImageInfo, scan: str = "") -> ImageRecord:
+        return recorded(record, image, arch, scan, descriptions.get((image.name, image.ref), ""))
+
+    images = {info.name: with_image(state.images.get(info.name), info, entries.scans[info.name]) for info in entries.wanted}
+    steps = {minor(info.version): with_image(state.upgrade_path.get(minor(info.version)), info) for info in path}
+    rootfs = _rootfs(entries.images)
+    if rootfs is None or _has_recorded_ref(state, rootfs):
         start = state.upgrade_start
     elif steps:
         start = state.version
     else:
         start = ""
-    return replace(state, images={**state.images, **images}, upgrade_path=steps, upgrade_start=start)
+    former = _former_rootfs(state, rootfs)
+    return replace(state, images={**state.images, **images}, upgrade_path=steps, upgrade_start=start, former_rootfs=former)
+
+
+def _former_rootfs(state: StateRecord, rootfs: ImageInfo | None) -> Mapping[str, ImageRecord]:
+    """Return the record's former rootfs images, with the running one if this image is of another version."""
+    if rootfs is None or rootfs.version == state.ran.version:
+        return state.former_rootfs
+    running = state.ran.images.get(rootfs.name)
+    if running is None or not running.descriptions or running.ref == rootfs.ref:
+        return state.former_rootfs
+    return {**state.former_rootfs, state.ran.version: running}

@@ -13,6 +13,7 @@ from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.kept_images import DamagedCopy
 from sealcluster.core.masking import SecretMask, current_mask
 from sealcluster.core.observed_cluster import is_add_on, is_pod_network
 from sealcluster.core.paths import ADDRESS_UNIT
@@ -48,6 +49,8 @@ class Knowledge:
     images: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
     intermediate: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
     destinations: dict[str, ImageInfo] = field(default_factory=dict)
+    unavailable: dict[str, Mapping[str, str]] = field(default_factory=dict)
+    damaged_copies: tuple[DamagedCopy, ...] = ()
     image_refs: tuple[tuple[str, str], ...] = ()
     failures: dict[str, Failure] = field(default_factory=dict)
     pki: PKI | None = None
@@ -190,6 +193,8 @@ class Knowledge:
             images=dict(self.images),
             intermediate=dict(self.intermediate),
             destinations=dict(self.destinations),
+            unavailable=dict(self.unavailable),
+            damaged_copies=self.damaged_copies,
             cluster=self.cluster,
             network=self.network_verdict() if names is None else NetworkVerdict(),
             gates=self.gates.verdict,
@@ -223,8 +228,8 @@ class Knowledge:
 
 def still_observed(known: Knowledge, view: ClusterView) -> bool:
     """Return True if records, hosts and the cluster's API are as in this view, and no action waits for a retry."""
-    current = (known.state, known.cluster, known.pki, known.problems, known.images)
-    in_view = (view.state, view.cluster, view.pki, view.problems, view.images)
+    current = (known.state, known.cluster, known.pki, known.problems, known.images, known.damaged_copies)
+    in_view = (view.state, view.cluster, view.pki, view.problems, view.images, view.damaged_copies)
     if known.failures or current != in_view:
         return False
     if known.network_verdict() != view.network or known.gates.verdict != view.gates:

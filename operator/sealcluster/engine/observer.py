@@ -24,6 +24,7 @@ from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.observations import Observation
 from sealcluster.engine.observed_certificates import check_host_certificates
+from sealcluster.rules.missing_inputs import text_problems
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -40,6 +41,8 @@ class Observer(Knowledge):
     connections: dict[str, HostPort] = field(default_factory=dict)
     _probes: ClusterProbes = field(init=False)
     _observe_nodes: Coalesced = field(init=False)
+    _unreadable_records: tuple[Problem, ...] = ()
+    _unreadable_texts: dict[tuple[str, str, str], TerminalError] = field(default_factory=dict)
     _started: int = 0
     _finished: int = 0
 
@@ -149,7 +152,6 @@ class Observer(Knowledge):
 
         A terminal error is kept in `problems`. After a transient one, what was read last stays.
         """
-        is_reading_configs = False
         try:
             former_pki = self.pki
             self.pki = await self.ports.management.load_pki()
@@ -160,52 +162,36 @@ class Observer(Knowledge):
                 self.kubeconfig_renewal = self.ports.certs.kubeconfig_renewal(self.pki, self.kubeconfig)
             else:
                 self.kubeconfig_renewal = None
-            is_reading_configs = True
-            of_entries = await self._load_texts()
+            await self._load_texts()
         except TransientError as error:
             if self.pki is None or not all(map(self._was_read, self._referenced_configs())):
                 raise  # nobody may decide without records that were never read
             log.info("%s; continuing with what was read last", error.message, extra=self._log_context())
         except TerminalError as error:
-            problem = Problem(
-                error.reason,
-                error.message,
-                remedy=error.remedy,
-                cluster=True,
-                missing_text=is_reading_configs,
-            )
-            self.problems = (problem,)
+            self._unreadable_records = (Problem(error.reason, error.message, remedy=error.remedy, cluster=True),)
         else:
-            self.problems = of_entries
+            self._unreadable_records = ()
+        unreadable = ((place, self._unreadable_texts[place]) for place in self._referenced_configs() if place in self._unreadable_texts)
+        images = next(iter(self.images.values()), ())
+        self.problems = self._unreadable_records or text_problems(self.desired.spec, self.state, images, unreadable)
         await self.reader.learn_rest(self.desired.spec)
 
-    async def _load_texts(self) -> tuple[Problem, ...]:
-        """Read the referenced texts, and return a problem for each add-on whose values cannot be read.
-
-        Raises TerminalError for any other text, and for all of a new cluster, whose hosts are not touched before its spec is whole.
-        """
+    async def _load_texts(self) -> None:
+        """Read the referenced texts, and note why one is missing or unfit."""
         spec = self.desired.spec
-        problems: list[Problem] = []
         for place in self._referenced_configs():
             try:
                 text = await self.ports.management.text(*place)
+                check_text(spec, place, text)
             except TerminalError as error:
-                if not self.state.inventory or place in spec.referenced_texts(values=False):
-                    raise
-                entries = spec.entries_with_values_from(place)
-                problems += [Problem(error.reason, error.message, remedy=error.remedy, subject=name) for name in entries]
+                self._unreadable_texts[place] = error
                 continue
-            check_text(spec, place, text)
+            self._unreadable_texts.pop(place, None)
             self.config_texts[place] = text
-        return tuple(problems)
 
     def _was_read(self, place: tuple[str, str, str]) -> bool:
-        """Return True if this text is known, or if only add-ons need it that are known to lack their values."""
-        spec = self.desired.spec
-        if place in self.config_texts:
-            return True
-        held = {problem.subject for problem in self.problems}
-        return place not in spec.referenced_texts(values=False) and held.issuperset(spec.entries_with_values_from(place))
+        """Return True if this text is known, or is known to be missing."""
+        return place in self.config_texts or place in self._unreadable_texts
 
     def _referenced_configs(self) -> tuple[tuple[str, str, str], ...]:
         """Return kind, name and key of the Secrets and ConfigMaps that the spec refers to. A deletion needs none."""

@@ -11,10 +11,14 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.phases import TEARDOWN, Phase
 from sealcluster.phases.adopt import Adopt
+from sealcluster.rules import waits
 from sealcluster.rules.disruption import admit
 from sealcluster.rules.etcd.after_restore import wait_for_refresh
+from sealcluster.rules.missing_inputs import image_that_may_concern_hosts
+from sealcluster.rules.names import PULL_IMAGES
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -41,13 +45,14 @@ class Planner:
         plans, self._logged = all_plans(phases, view, self._logged)
         if not view.state.restore.running:  # a restore needs every control-plane host
             plans = _without_maintenance_hosts(view, phases, wait_for_refresh(view, plans))
+        plans = {name: _waiting_for_inputs(view, phases[name], plan) for name, plan in plans.items()}
         return admit(view, plans, lambda name: self.may_act(view, name))
 
     def may_act(self, view: ClusterView, name: str) -> bool:
         """Return False while the phase needs records, or referenced Secrets or ConfigMaps, that cannot be read."""
         phase = self.phases[name]
         for problem in view.problems:
-            if not (problem.cluster and problem.terminal):
+            if not (problem.cluster and problem.terminal) or problem.text_use is not None:
                 continue
             is_needed = phase.needs_referenced_configs if problem.missing_text else phase.needs_records
             if is_needed:
@@ -73,6 +78,23 @@ def _takes_part(view: ClusterView, phase: Phase) -> bool:
         if not view.initialized and phase.name != Adopt.name:
             return False
     return phase.during_restore or not view.state.restore.running
+
+
+def _waiting_for_inputs(view: ClusterView, phase: Phase, plan: PhasePlan) -> PhasePlan:
+    """Return the plan with all its actions waiting, if the phase needs a text or an image that is missing."""
+    wait = _missing_input(view, phase) if plan.actions else None
+    if wait is None:
+        return plan
+    return replace(plan, actions=tuple(replace(action, waiting_for=wait, watch=()) for action in plan.actions))
+
+
+def _missing_input(view: ClusterView, phase: Phase) -> Wait | None:
+    for problem in view.problems:
+        if problem.text_use in phase.needs_texts:
+            return waits.for_person(f"a Secret or ConfigMap ({problem.message})")
+    if phase.needs_all_images and (name := image_that_may_concern_hosts(view)):
+        return waits.for_step(f"the image of {name}", PULL_IMAGES)
+    return None
 
 
 def all_plans(

@@ -16,6 +16,7 @@ from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
 from sealcluster.rules.add_ons.configs import with_changed_configs
 from sealcluster.rules.add_ons.inputs import with_abandoned_add_ons
+from sealcluster.rules.generations import spec_parts
 from sealcluster.rules.running_spec import with_running_spec_saved
 
 log = logging.getLogger("sealcluster.engine")
@@ -221,6 +222,14 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
     record = with_changed_configs(record, dumped.get("configs", ()))
     record = with_abandoned_add_ons(record, spec)
     return replace(with_running_spec_saved(record, dumped), accepted=dumped)
+
+
+def is_change(record: StateRecord, spec: SealClusterSpec) -> bool:
+    """Return True if the spec makes a cluster, or is known to shape it otherwise than the last accepted one."""
+    if not record.init.initialized:
+        return True
+    accepted = accepted_spec(record)
+    return accepted is not None and spec_parts(accepted) != spec_parts(spec)
 
 
 def accepted_spec(record: StateRecord | None) -> SealClusterSpec | None:

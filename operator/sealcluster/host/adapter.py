@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 from weakref import WeakValueDictionary
@@ -142,6 +142,10 @@ class SshHost:
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Digests of the given ones that are missing on the host."""
         return await transfer.missing(self._connection, self._layout, digests, tree)
+
+    def read_content(self, digest: str, tree: str, cluster_id: str) -> AbstractAsyncContextManager[AsyncIterator[bytes] | None]:
+        """Read a part or a registry blob from a host of this cluster."""
+        return transfer.read_content(self._connection, self._layout, digest, tree, cluster_id)
 
     def read_snapshot(self, number: int, cluster_id: str) -> AbstractAsyncContextManager[Database]:
         """Read a snapshot of etcd from a host of this cluster."""

@@ -1,4 +1,4 @@
-"""Uploads content parts to a host's store (resumable, verified on the host), and reads snapshots of etcd, keys and rendered charts from it."""
+"""Uploads content parts to a host's store (resumable, verified on the host), and reads parts, snapshots, keys and rendered charts from it."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import Connection
 
 LONGEST_READ = 3600.0
-"""Seconds within which a snapshot must be read."""
+"""Seconds within which a snapshot or a part must be read."""
 
 SLOWEST = (512 << 10) // FAR_UPLOADS
 """Bytes per second of each upload that shares a link; a slower link counts as broken."""
@@ -97,6 +97,29 @@ async def read_snapshot(connection: Connection, layout: Layout, snapshot: int, c
         if size is None or not is_digest(words[1]):
             raise TransientError(f"{doing} on host {host}: there is no such snapshot any more", host=host)
         yield Database(size, words[1], channel.blocks())
+
+
+@asynccontextmanager
+async def read_content(
+    connection: Connection, layout: Layout, digest: str, tree: str, cluster_id: str
+) -> AsyncIterator[AsyncIterator[bytes] | None]:
+    """See `core.ports.HostPort.read_content`."""
+    _check([digest])
+    doing = f"reading part {digest[:12]}"
+    script = program("read_content", {"R": layout.prefix, "cluster": cluster_id, "digest": digest, "tree": tree})
+    async with connection.open(script, within=LONGEST_READ, doing=doing) as channel:
+        channel.pace()
+        verb, *words = (await _answer(connection, channel, doing)).split(" ")
+        _check_owner(verb, words, doing, connection.name)
+        yield _whole_output(connection, channel, doing) if verb == "content" else None
+
+
+async def _whole_output(connection: Connection, channel: Channel, doing: str) -> AsyncIterator[bytes]:
+    """Yield the rest of the output. Raises TransientError for a lost connection, which must not pass for damaged content."""
+    async for block in channel.blocks():
+        yield block
+    if channel.rc is None or channel.rc < 0:
+        raise TransientError(f"{doing} on host {connection.name}: connection lost", reason=Reason.HOST_UNREACHABLE, host=connection.name)
 
 
 async def announce(connection: Connection, layout: Layout, fence: Fence) -> None:

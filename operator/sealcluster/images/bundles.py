@@ -85,6 +85,9 @@ def patches_beside(ref: ArchiveReference, settings: ImageSettings) -> dict[str, 
 
 def lacking(settings: ImageSettings, ref: str, arch: str, digest: str, recipe: int) -> ImageNotFound:
     """Return the error for a built-in image or a chart that none of the archives has. Blocking."""
+    if settings.mirror.none:
+        remedy = "bring it into the cluster with the command line: sealcluster retry --mirror BUNDLE"
+        return ImageNotFound(f"pulling {ref}: the mirror setting is none, so no source is asked", remedy=remedy)
     names = sorted({image.image for image in bundled(settings)})
     wanted = f"for {arch}" + (f" by recipe {recipe}" if recipe else "") + (f" with digest {digest}" if digest else "")
     remedy = f"add an archive that `sealcluster image bundle {ref} --arch {arch}{f' --recipe {recipe}' if recipe else ''}` has written"

@@ -16,9 +16,12 @@ VARIABLE = "SEALCLUSTER_MIRROR"
 REMEDY = "name a mirror in the operator's setting SEALCLUSTER_MIRROR"
 """Part of remedies. The command line replaces it by its option."""
 
+NONE = "none"
+"""The entry that names no source. It keeps upstream from being tried, as an archive does."""
+
 _ONE_SOURCE = re.compile(r"([A-Za-z0-9.-]+(?::[0-9]+)?)=(.*)")
 _ARCHIVE = "oci-archive:"
-_FORMS = "write URL, HOST=URL, or the name of a file that ends in .tar; a URL begins with https:// or http://"
+_FORMS = "write URL, HOST=URL, none, or the name of a file that ends in .tar; a URL begins with https:// or http://"
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,20 +44,25 @@ class Mirror:
     """By the host that they replace. The empty name stands for all others."""
     archives: tuple[str, ...] = ()
     """Paths of archives with finished images."""
+    none: bool = False
+    """True if the setting is `NONE` and nothing else."""
 
     @classmethod
     def parse(cls, entries: Iterable[str]) -> Mirror:
         """Parse entries, each of which may be a comma-separated list. Later ones win. Raises InvalidReference."""
         servers: dict[str, Server] = {}
         archives: list[str] = []
-        for entry in split(entries):
+        single = split(entries)
+        for entry in single:
+            if entry == NONE:
+                continue
             if path := archive_path(entry):
                 archives.append(path)
             elif one := _ONE_SOURCE.fullmatch(entry):
                 servers[one[1].lower()] = _server(one[2])
             else:
                 servers[""] = _server(entry)
-        return cls(servers, tuple(archives))
+        return cls(servers, tuple(archives), none=set(single) == {NONE})
 
     @classmethod
     def from_environment(cls) -> Mirror:
@@ -64,7 +72,7 @@ class Mirror:
     @property
     def only_archives(self) -> bool:
         """True at a site without internet, where upstream is not tried."""
-        return bool(self.archives) and not self.servers
+        return self.none or (bool(self.archives) and not self.servers)
 
     def server(self, host: str) -> Server | None:
         """Return the server that replaces a host of upstream. A private registry with a port has no place in the common layout."""

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import hashlib
 from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
@@ -83,6 +85,8 @@ class ImageService:
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._images: dict[object, dict[tuple[str, str, str], _Image]] = {}
         """By user, then by name, reference and architecture."""
+        self._received: dict[object, dict[tuple[str, str], ContentStore]] = {}
+        """The protection of single parts that users have brought, by user, then by the name and reference of their image."""
         self._expected: dict[Usage, int] = {}
         """Bytes that running downloads have yet to receive."""
         self._verified: set[str] = set()
@@ -133,12 +137,84 @@ class ImageService:
         except BaseException:
             await self._run(store.release)
             raise
-        images = self._images.setdefault(user, {})
-        before = images.get((name, ref, arch))
-        images[name, ref, arch] = _Image(user, name, ref, arch, auth, info.digest, origin_of(info, origin), store)
+        return await self._hold(_Image(user, name, ref, arch, auth, info.digest, origin_of(info, origin), store), info)
+
+    async def stored(
+        self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
+    ) -> ImageInfo | None:
+        """Return the image with this digest if the store has it for the same credentials. No source is asked."""
+        store = self._store.for_usage()
+        origin = origin or Origin()
+        info = None
+        try:
+            info = await self._known(
+                self._build_context(store, Meter(None, name, asyncio.get_running_loop()), auth), ref, arch, digest, origin
+            )
+        finally:
+            if info is None:
+                await self._run(store.release)
+        if info is None:
+            return None
+        return await self._hold(_Image(user, name, ref, arch, auth, info.digest, origin_of(info, origin), store), info)
+
+    async def _known(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo | None:
+        if is_built_in(ref) and not origin.docker_hub:
+            return await builder.known_image(build, ref, arch, digest, origin)
+        if not is_chart(ref):
+            key = await self._resolution_key(parse_reference(ref), arch, build.auth, digest)
+            return await self._run(records.load_resolution, build.store, key)
+        from sealcluster.images.assembly.chart import known_chart_image  # noqa: PLC0415 - few clusters need it
+
+        may_be_replaced = origin.scan is not None and origin.scan.provisional
+        if may_be_replaced and (bundled := await self._bundled_chart(build, ref, arch, digest, origin)):
+            return bundled
+        return await known_chart_image(build, ref, arch, digest, origin)
+
+    async def _hold(self, image: _Image, info: ImageInfo) -> ImageInfo:
+        """Protect an image's content for its user, in place of what the same request gave before."""
+        images = self._images.setdefault(image.user, {})
+        before = images.get((image.name, image.ref, image.arch))
+        images[image.name, image.ref, image.arch] = image
         if before is not None:
             await self._run(before.store.release)
-        return cluster_image.for_cluster(info, name, ref)
+        return cluster_image.for_cluster(info, image.name, image.ref)
+
+    async def has(self, digest: str, user: object) -> bool:
+        """Return True if the store has this content intact for this user. Content is verified once per process."""
+        stores = (*(image.store for image in self._images.get(user, {}).values()), *self._received.get(user, {}).values())
+        return any(digest in store.usage.names for store in stores) and await self._is_intact(digest)
+
+    async def _is_intact(self, digest: str) -> bool:
+        if digest in self._verified and await self._run(self._store.exists, digest):
+            return True
+        if not await self._run(self._store.verify, digest):
+            self._verified.discard(digest)
+            return False
+        self._verified.add(digest)
+        return True
+
+    async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
+        """Store content of an image for a user. Return False if it has another digest, or more than `limit` bytes."""
+        store = self._received.setdefault(user, {}).setdefault((name, ref), self._store.for_usage())
+        content, size = hashlib.sha256(), 0
+        growth = Growth(self._make_room)
+        with store.scratch() as scratch:
+            with scratch.open("wb") as file:
+
+                def write(block: bytes) -> None:
+                    growth(len(block))
+                    content.update(block)
+                    file.write(block)
+
+                async for block in blocks:
+                    size += len(block)
+                    if size > limit:
+                        return False
+                    await self._run(write, block)
+            if content.hexdigest() != digest:
+                return False
+            await self._run(store.adopt, scratch, digest, size)
+        return True
 
     @asynccontextmanager
     async def build_context(self, name: str, auth: PullAuth, progress: Progress | None = None) -> AsyncIterator[BuildContext]:
@@ -209,6 +285,8 @@ class ImageService:
         bundled = await self._run(bundles.bundled, self._settings)
         if bundles.named(bundled, ref):
             return {number: image.image for number, image in bundles.patches(bundled, ref).items()}
+        if self._settings.mirror.none:
+            return {}
         if is_built_in(ref):
             return await releases.earlier_patches(self._sources, load_recipe(ref=ref), ref)
         tags = await self._registry().tags(reference, credentials_for(auth.auths, reference))
@@ -221,15 +299,17 @@ class ImageService:
             self._images[user] = kept
         for key in images.keys() - kept.keys():
             await self._run(images[key].store.release)
+        received = self._received.pop(user, {})
+        if needed := {key: store for key, store in received.items() if key in keep}:
+            self._received[user] = needed
+        for name_and_ref in received.keys() - needed.keys():
+            await self._run(received[name_and_ref].release)
 
     async def _resolve(self, store: ContentStore, name: str, ref: str, arch: str, auth: PullAuth, meter: Meter, digest: str) -> ImageInfo:
         reference = parse_reference(ref)
         credentials = credentials_for(auth.auths, reference) if isinstance(reference, RegistryReference) else None
 
-        async def key(digest: str) -> str:
-            text = f"{reference}@{digest}" if digest else str(reference)
-            return await self._run(records.resolution_key, self._store, text, arch, credentials)
-
+        key = partial(self._resolution_key, reference, arch, auth)
         try:
             if isinstance(reference, ArchiveReference):
                 info = await self._from_archive(store, name, reference, arch, digest, meter)
@@ -251,24 +331,27 @@ class ImageService:
             await self._run(records.save_resolution, self._store, await key(meaning), info.digest.removeprefix("sha256:"))
         return info
 
+    async def _resolution_key(self, reference: ArchiveReference | RegistryReference, arch: str, auth: PullAuth, digest: str) -> str:
+        credentials = credentials_for(auth.auths, reference) if isinstance(reference, RegistryReference) else None
+        text = f"{reference}@{digest}" if digest else str(reference)
+        return await self._run(records.resolution_key, self._store, text, arch, credentials)
+
     @asynccontextmanager
     async def open_part(self, digest: str) -> AsyncIterator[Path]:
         """Yield the file of a part or registry blob. Verifies it once per process and pulls lost content again."""
         async with self._in_use([digest]):
-            if digest not in self._verified or not await self._run(self._store.exists, digest):
-                await self._verify(digest)
+            if not await self._is_intact(digest):
+                await self._pull_again(digest)
             yield self._store.path(digest)
 
-    async def _verify(self, digest: str) -> None:
-        if not await self._run(self._store.verify, digest):
-            every = (image for images in self._images.values() for image in images.values())
-            image = next((image for image in every if digest in image.store.usage.names), None)
-            if image is None:
-                raise TransientError(f"opening content {digest[:12]}: the image store does not have it", reason=Reason.IMAGE_PULL_FAILED)
-            await self.resolve(image.name, image.ref, image.arch, image.auth, digest=image.digest, user=image.user, origin=image.origin)
-            if not await self._run(self._store.verify, digest):
-                raise TransientError(f"opening content {digest[:12]}: the image store lost it again", reason=Reason.IMAGE_PULL_FAILED)
-        self._verified.add(digest)
+    async def _pull_again(self, digest: str) -> None:
+        every = (image for images in self._images.values() for image in images.values())
+        image = next((image for image in every if digest in image.store.usage.names), None)
+        if image is None:
+            raise TransientError(f"opening content {digest[:12]}: the image store does not have it", reason=Reason.IMAGE_PULL_FAILED)
+        await self.resolve(image.name, image.ref, image.arch, image.auth, digest=image.digest, user=image.user, origin=image.origin)
+        if not await self._is_intact(digest):
+            raise TransientError(f"opening content {digest[:12]}: the image store lost it again", reason=Reason.IMAGE_PULL_FAILED)
 
     async def _run(self, function: Callable[[*Ts], T], *args: *Ts) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._threads, function, *args)

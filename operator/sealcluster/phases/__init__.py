@@ -25,6 +25,7 @@ from sealcluster.phases.hosts_file import HostsFile
 from sealcluster.phases.init_control_plane import InitControlPlane
 from sealcluster.phases.join_control_plane import JoinControlPlane
 from sealcluster.phases.join_workers import JoinWorkers
+from sealcluster.phases.keep_images import KeepImages
 from sealcluster.phases.kubeconfig import Kubeconfig
 from sealcluster.phases.kubelet_certificates import KubeletCertificates
 from sealcluster.phases.load_balancer import LoadBalancer
@@ -50,6 +51,7 @@ PHASES: tuple[Phase, ...] = (
     Firewall(),
     DistributeRootfs(),
     DistributeRegistry(),
+    KeepImages(),
     HostsFile(),
     Certificates(),
     MoveHosts(),

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from sealcluster.api import AddOnState
 from sealcluster.api.conditions import ConditionType, Reason
@@ -54,10 +55,11 @@ from sealcluster.rules.add_ons.order import (
     wait_for_unreachable_runner,
 )
 from sealcluster.rules.add_ons.sealos_images import find_sealos_call, installs_tool
-from sealcluster.rules.add_ons.state import Need, Verdict, has_returned, is_left_alone, judge_add_on, lacks_values
+from sealcluster.rules.add_ons.state import Need, Verdict, has_returned, is_left_alone, judge_add_on
 from sealcluster.rules.environment import application_env, host_env
 from sealcluster.rules.etcd.restore import before_restore
-from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
+from sealcluster.rules.missing_inputs import is_held
+from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.rootfs_files import application_files
 
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
@@ -120,6 +122,8 @@ class ApplicationImages(Phase):
         # Removals come first, because they make room. A later add-on goes before those whose controllers it may need.
         removed = [image for image in reversed(images) if image not in view.applications]
         for image in (*removed, *view.applications):
+            if image not in removed:
+                blocking = dict.fromkeys(_unknown_before(view, image)) | blocking
             try:
                 step = self._next_step(view, image, self._wait_for_earlier_change(view, image, blocking))
             except TerminalError as error:
@@ -129,15 +133,16 @@ class ApplicationImages(Phase):
                 actions.append(step.action)
             if step.blocks_later:
                 blocking[image.name] = step.action
-        held = sum(lacks_values(view, image.name) for image in images)
+        held = sum(is_held(view, image.name) for image in images)
         unfinished = held + len(problems) + sum(not action.housekeeping for action in actions)
-        return PhasePlan(tuple(actions), tuple(problems), done=len(images) - unfinished, total=len(images))
+        return PhasePlan(tuple(actions), tuple(problems), done=len(images) - unfinished, total=len(images) + len(view.unknown_images))
 
     def _wait_for_earlier_change(self, view: ClusterView, image: ImageInfo, earlier: Mapping[str, Action | None]) -> Wait | None:
         """Return the wait for the last of these changes that has to come before one of this image."""
         for name, action in reversed(list(earlier.items())):
             if not _lets_pass(view, action, image):
-                return waits.for_step(f"image {name}, which comes first", self.name, name)
+                text = f"image {name}, which comes first"
+                return waits.for_step(text, PULL_IMAGES) if view.why_unavailable(name) else waits.for_step(text, self.name, name)
         return None
 
     def _next_step(self, view: ClusterView, image: ImageInfo, earlier_change: Wait | None) -> _Step:
@@ -146,7 +151,7 @@ class ApplicationImages(Phase):
             return _Step(Action(self.name, RESUME, why="its entry is back", subject=image.name, housekeeping=True))
         if is_left_alone(view, image.name):
             return _Step()
-        if lacks_values(view, image.name):
+        if is_held(view, image.name):
             return _Step(blocks_later=image.name not in view.state.guests)
         if not _lacks_referenced_configs(view):
             check_application(view, image)
@@ -403,6 +408,12 @@ def _first_unready_add_on(view: ClusterView) -> ConditionValue | None:
 
 
 # --- what an application needs -------------------------------------------------------------------------------------
+def _unknown_before(view: ClusterView, image: ImageInfo) -> list[str]:
+    """Return the entries before this one that are not installed yet, and whose images cannot be had. It may need them."""
+    earlier = takewhile(lambda name: name != image.name, (entry.name for entry in view.spec.images))
+    return [name for name in earlier if name in view.unknown_images and name not in view.state.guests]
+
+
 def _lets_pass(view: ClusterView, earlier: Action | None, image: ImageInfo) -> bool:
     """Return True if the earlier change of an add-on has failed, and a change of this image may be its remedy."""
     if earlier is None or earlier.type is not APPLY or earlier.key not in view.failures:

@@ -17,7 +17,7 @@ from sealcluster.core.facts import HostFacts, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import File, Job, JobResult, Pieces
-from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
+from sealcluster.core.plan import Action, ActionType, PhasePlan, TextUse, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -155,7 +155,11 @@ class Phase(ABC):
     during_restore: ClassVar[bool] = False
     """True if it plans while etcd is being restored. All others wait for the end."""
     needs_referenced_configs: ClassVar[bool] = True
-    """False if it acts while a referenced Secret or ConfigMap is missing."""
+    """False if it acts while a Secret or ConfigMap with a file of the hosts is missing."""
+    needs_texts: ClassVar[frozenset[TextUse]] = frozenset()
+    """The other texts from Secrets and ConfigMaps without which its actions wait."""
+    needs_all_images: ClassVar[bool] = False
+    """True if its actions wait while an image is unknown that may put files on hosts, or rule out a version."""
     needs_records: ClassVar[bool] = True
     """False if it acts while the cluster's keys are missing, or its records do not match the hosts."""
     acts_in_maintenance: ClassVar[bool] = False

@@ -196,6 +196,8 @@ class DistributeRegistry(Phase):
         blobs = tuple(places)
         missing = tuple(sorted(await context.executor.missing(host.name, blobs, paths.registry_tree(view.name))))
         is_incomplete = bool(missing) and not host.running(TREE_JOB, identity)  # a running commit moves the blobs
+        if DistributeRegistry.key(host.name, COPY) in view.failures:  # the source may have a damaged blob, which this way is passed over
+            await context.executor.send(host.name, missing, context.progress)
         if not commit or is_incomplete:
             server = f"{_complete_registries(view)[0].node_ip}:{view.spec.registry.port}"
             missing_places = tuple(places[blob] for blob in missing)
@@ -242,9 +244,16 @@ def _wait_before_filling(view: ClusterView, host: HostView) -> Wait | None:
     """Return what the filling of this host's registry waits for."""
     if view.unresolved_architecture:
         return waits.for_step(f"the images for {view.unresolved_architecture}", "pull-images")
+    if _would_lack_images(view, host):
+        return waits.for_step(f"the image of {view.unknown_installation}", "pull-images")
     if f"{host.name}/{UPLOAD_QUEUE}" in view.running:
         return waits.for_time("the images that are being sent")
     return None
+
+
+def _would_lack_images(view: ClusterView, host: HostView) -> bool:
+    """Return True if this host's registry is new, and would answer that it lacks the container images of an installed application."""
+    return bool(view.unknown_installation) and not host.done(TREE_JOB)
 
 
 def _availability(view: ClusterView, plan: PhasePlan) -> ConditionValue:
@@ -325,7 +334,7 @@ def _plan_copies(view: ClusterView) -> Iterator[Action]:
 
 def _can_make_copy(view: ClusterView, host: HostView) -> bool:
     """Return True if the host answers, may be changed, and has known images."""
-    if host.facts is None or host.maintenance or host.foreign:
+    if host.facts is None or host.maintenance or host.foreign or _would_lack_images(view, host):
         return False
     return bool(view.desired_images(host))
 

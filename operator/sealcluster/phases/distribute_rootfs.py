@@ -44,6 +44,7 @@ from sealcluster.rules.distribute_rootfs import (
 )
 from sealcluster.rules.environment import registry_user
 from sealcluster.rules.firewall import after_opening
+from sealcluster.rules.kept_images import keeps_images
 from sealcluster.rules.kubernetes_versions import kubeadm_parts, next_intermediate
 from sealcluster.rules.rollout.update_queue import next_in_line
 from sealcluster.rules.rootfs_files import rootfs_files
@@ -205,7 +206,7 @@ class DistributeRootfs(Phase):
         if not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
             is_registry_host = any(other.name == host.name for other in view.registry_hosts)
             will_offer_parts = is_registry_host and len(view.desired) > 1
-            op = InstallRootfs(root, part_digests(view, host), keep_parts=will_offer_parts)
+            op = InstallRootfs(root, part_digests(view, host), keep_parts=will_offer_parts or keeps_images(view, host))
             parts_job = Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900)
             await context.executor.run(host.name, parts_job, reason=Reason.DISTRIBUTION_FAILED)
         files = tuple(File(f"{root}/{file.path}", file.content, file.mode) for file in rootfs_files(view, host))

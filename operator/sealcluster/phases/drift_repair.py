@@ -48,6 +48,7 @@ class DriftRepair(Phase):
 
     name = "drift-repair"
     title = "repairing drift"
+    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the repair of what is stopped, missing or changed on joined hosts that are not being updated."""

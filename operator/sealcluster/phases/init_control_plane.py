@@ -17,7 +17,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
 from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -44,6 +44,7 @@ class InitControlPlane(Phase):
 
     name = "init-control-plane"
     title = "initialising the control plane"
+    needs_texts = frozenset({TextUse.API_SERVER, TextUse.REGISTRIES})
     milestone = True
     host_state = HostState.JOINING
     stall_reason = Reason.CONTROL_PLANE_UNHEALTHY

@@ -9,7 +9,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -44,6 +44,7 @@ class JoinControlPlane(Phase):
 
     name = JOIN_CONTROL_PLANE
     title = "joining the control plane"
+    needs_texts = frozenset({TextUse.API_SERVER, TextUse.REGISTRIES})
     milestone = True
     host_state = HostState.JOINING
     stall_reason = Reason.CONTROL_PLANE_UNHEALTHY

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sealcluster.api.status import HostState
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops, TextUse
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -26,6 +26,7 @@ class JoinWorkers(Phase):
 
     name = "join-workers"
     title = "joining workers"
+    needs_texts = frozenset({TextUse.REGISTRIES})
     milestone = True
     host_state = HostState.JOINING
     changes_nodes = True

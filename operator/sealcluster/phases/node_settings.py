@@ -24,6 +24,7 @@ class NodeSettings(Phase):
 
     name = "node-settings"
     title = "updating labels and taints"
+    needs_referenced_configs = False
     installs = False
     changes_nodes = True
 

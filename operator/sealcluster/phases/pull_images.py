@@ -12,7 +12,7 @@ PULL = ActionType("pull", "pull images for {subject}", Stops.NOTHING)
 
 
 class PullClusterImages(Phase):
-    """The phase that pulls and verifies the cluster images. No host is changed before all of them have passed."""
+    """The phase that pulls and verifies the cluster images. No host of a new cluster is changed before all have passed."""
 
     name = PULL_IMAGES
     title = "pulling images"
@@ -23,15 +23,15 @@ class PullClusterImages(Phase):
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Plan one pull for each architecture that is not resolved yet."""
+        """Plan one pull for each architecture of which an image is not resolved yet."""
         if not view.spec.images:
             return PhasePlan()
         needed = sorted({view.arch_of(host) for host in view.desired} & set(ARCHITECTURES))
-        actions = tuple(pull_action(arch) for arch in needed if arch not in view.images)
+        actions = tuple(pull_action(arch) for arch in needed if arch not in view.images or view.unavailable.get(arch))
         return PhasePlan(actions, done=len(needed) - len(actions), total=max(len(needed), 1))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Pull and verify the images of one architecture. No host is involved."""
+        """Get and verify the images of one architecture. No host is changed."""
         await context.resolve_images(action.subject)
 
 

@@ -10,7 +10,7 @@ from sealcluster.core.builtin import inputs_of
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File, Job, WriteRegistries
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops, TextUse
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.registries import FOLDER, Server, registry_files
@@ -35,8 +35,7 @@ class Registries(Phase):
         """Plan to write the files on each host that has our container runtime and other files than the spec's."""
         if not view.images or not view.registry_password:
             return PhasePlan()
-        lacks_referenced_configs = any(problem.missing_text for problem in view.problems)
-        if lacks_referenced_configs:
+        if any(problem.missing_text or problem.text_use is TextUse.REGISTRIES for problem in view.problems):
             return PhasePlan()
         wanted = {file.path: hashlib.sha256(file.content).hexdigest() for file in _wanted_files(view)}
         actions = []
@@ -94,6 +93,8 @@ def _cluster_has_images_of(view: ClusterView, registry: str) -> bool:
 
     Otherwise hosts do not ask it: containerd would report its "not found" in place of a failed connection or login.
     """
+    if view.unknown_installation:
+        return True
     for image in view.any_images:
         origins = {item.source.partition("/")[0] for item in inputs_of(image)}
         has_unknown_origins = not origins and bool(image.registry.blobs)

@@ -25,7 +25,7 @@ from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, ROOTFS_FILES_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.ops import FILES_REFUSED, Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
 from sealcluster.core.paths import MANIFESTS
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -110,6 +110,8 @@ class Rollout(Phase):
 
     name = "rollout"
     title = "updating hosts"
+    needs_all_images = True
+    needs_texts = frozenset(TextUse)
     installs = False  # without images and new settings, it only takes hosts back from maintenance
     milestone = True
     host_state = HostState.UPDATING

@@ -64,8 +64,9 @@ def known_rootfs_digest(view: ClusterView, host: HostView) -> str:
     """Return `rootfs_digest`, or an empty digest while the host's files cannot be rendered."""
     if host.spec is None or view.pki is None:
         return ""
-    lacks_referenced_configs = any(place not in view.config_texts for place in view.spec.referenced_texts(values=False))
-    if lacks_referenced_configs:
+    of_hosts = {None, *(image.name for image in image_set(view.desired_images(host)))}
+    sources = (config.data_from for config in view.spec.configs if config.match in of_hosts)
+    if any(source is not None and source.place not in view.config_texts for source in sources):
         return ""
     try:
         return rootfs_digest(view, host)

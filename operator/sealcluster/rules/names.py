@@ -13,6 +13,7 @@ from sealcluster.core.ops import File
 from sealcluster.core.waits import for_health, for_person
 
 PULL_IMAGES = "pull-images"
+KEEP_IMAGES = "keep-images"
 PULL_CONTAINER_IMAGES = "pull-container-images"
 JOIN_CONTROL_PLANE = "join-control-plane"
 ETCD_SNAPSHOTS = "etcd-snapshots"

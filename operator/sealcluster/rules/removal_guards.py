@@ -16,6 +16,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
 from sealcluster.rules.hosts_file import entries_known, hosts_file_written
+from sealcluster.rules.kept_images import KEEP_JOB, is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_known, balancer_written
 
@@ -103,6 +104,8 @@ def _registry_guard(view: ClusterView, leaving: HostView, clients: list[HostView
         is_ready = registry_serves(view, registry) and _can_replace(view, registry, leaving)
         if not is_ready:
             return Guard(waits.registry(registry.name), registry.name)
+        if leaving.done(KEEP_JOB) and is_getting_copy(view, registry):
+            return Guard(waits.for_time(f"{registry.name} to get its copy of the cluster images", registry.name), registry.name)
     for client in clients:
         gets_entries = entries_known(view, client) and client.done(CLAIM_JOB)
         if gets_entries and not hosts_file_written(view, client):

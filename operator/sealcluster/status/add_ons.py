@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sealcluster.api import AddOnState, AddOnStatus
+from sealcluster.api import AddOnState, AddOnStatus, ClusterImage
+from sealcluster.api.built_in import add_on_name
 from sealcluster.api.status import MAX_WARNING
+from sealcluster.core.builtin import is_chart
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import is_add_on
@@ -17,13 +19,27 @@ from sealcluster.status.conditions import shorten
 
 
 def add_on_statuses(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[AddOnStatus, ...]:
-    """Return the status of each add-on whose image is known, in the order of the spec."""
+    """Return the status of each entry that is known to be an add-on, in the order of the spec."""
     plan = plans.get(ApplicationImages.name, PhasePlan())
-    verdicts = ((image.name, _verdict(view, plan, image)) for image in view.any_images if is_add_on(view.spec, image))
+    verdicts = {image.name: _verdict(view, plan, image) for image in view.any_images if is_add_on(view.spec, image)}
+    in_order = {entry.name: _verdict_without_image(view, entry) for entry in view.spec.images} | verdicts
     return tuple(
         AddOnStatus(name=name, state=verdict.state, message=shorten(view.mask(verdict.text), MAX_WARNING) or None)
-        for name, verdict in verdicts
+        for name, verdict in in_order.items()
+        if verdict is not None
     )
+
+
+def _verdict_without_image(view: ClusterView, entry: ClusterImage) -> Verdict | None:
+    """Return the verdict on an add-on whose image cannot be had; None for any other entry."""
+    record = view.state.guests.get(entry.name)
+    was_add_on = record is not None and bool(record.inputs)
+    if not view.images or not (was_add_on or is_chart(entry.ref) or add_on_name(entry.ref)):
+        return None
+    if why := view.why_unavailable(entry.name):
+        return Verdict(AddOnState.FAILED, why)
+    is_known = any(image.name == entry.name for image in view.any_images)
+    return Verdict(AddOnState.REMOVED, "its entry can be deleted") if entry.is_removed and not is_known else None
 
 
 def network_add_on_starts(view: ClusterView, plans: Mapping[str, PhasePlan]) -> bool:
@@ -33,6 +49,8 @@ def network_add_on_starts(view: ClusterView, plans: Mapping[str, PhasePlan]) -> 
 
 
 def _verdict(view: ClusterView, plan: PhasePlan, image: ImageInfo) -> Verdict:
+    if why := view.why_unavailable(image.name):
+        return Verdict(AddOnState.FAILED, why)
     problems = [problem for problem in (*view.problems, *plan.problems) if problem.subject == image.name]
     keys = (action.key for action in plan.actions if action.subject == image.name)
     problems += [view.failures[key].problem for key in keys if key in view.failures]

@@ -24,6 +24,7 @@ from sealcluster.phases import Phase
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
+from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
@@ -252,12 +253,17 @@ def _working(
         return Cause(_kind_of_work(view), _running_text(running, step, transient))
     if transient:
         return Cause(Reason.PROGRESSING_WITH_RETRY, transient[0].message + _attempts_text(view))
-    if any(p.cluster and p.terminal for p in problems):
+    if any(p.cluster and p.terminal and not _holds_only_some(view, p) for p in problems):
         return None
     if not standstill and (first := _next_action(view, plans, stuck)) is not None:
         doing = f"waiting for {first.waiting_for}" if first.waiting_for else first.title
         return Cause(_kind_of_work(view), f"{step or first.title}: {doing}")
     return Cause(_kind_of_work(view), f"waiting for {waiting_for}") if waiting_for else None
+
+
+def _holds_only_some(view: ClusterView, problem: Problem) -> bool:
+    """True for a missing text or image beside which hosts still join and are repaired."""
+    return problem.text_use is not None or (problem.phase == PULL_IMAGES and any(view.unavailable.values()))
 
 
 def _kind_of_work(view: ClusterView) -> Reason:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
 from sealcluster.core.builtin import packing_warnings
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.kept_images import copy_warnings
 from sealcluster.rules.local_volumes import volume_warnings
 from sealcluster.rules.lost_claims import lost_claims
 from sealcluster.rules.rollout.flag_check import unchecked_flags
@@ -37,6 +38,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
             f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "
             "add the add-on kube-network-policies, which turns all of them on"
         )
+    yield from copy_warnings(view)
     yield from volume_warnings(view)
     yield from value_warnings(view)
     removed = {entry.name for entry in view.spec.images if entry.is_removed}

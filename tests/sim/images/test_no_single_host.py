@@ -11,6 +11,7 @@ from sealcluster.api.status import ConditionStatus
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import FetchParts
 from sealcluster.core.state import StateRecord
+from sealcluster.phases.keep_images import KeepImages
 from sim.simulate import cluster, simulate
 from simulator.model import content_ops, etc_hosts
 from simulator.model.kube import ModelKube
@@ -31,9 +32,9 @@ def addresses(sim, name):
 
 
 def uploads(sim):
-    """Names of the hosts to which SealCluster itself sends anything from now on."""
+    """Names of the hosts to which SealCluster itself sends anything from now on, apart from what their copies of the images lack."""
     seen = set()
-    sim.each.append(lambda report: seen.update(a.host for a in report.view.running.values() if a.upload))
+    sim.each.append(lambda report: seen.update(a.host for a in report.view.running.values() if a.upload and a.phase != KeepImages.name))
     return seen
 
 
@@ -42,6 +43,9 @@ def test_a_worker_joins_through_a_copy_of_the_registry_while_its_first_host_is_o
         sent = uploads(sim)
         await sim.settled()
         assert sent == {"m1"}
+        rootfs = sim.last.view.rootfs
+        large = {f"{name}: send {part.digest[:8]}" for name in ("m2", "m3") for part in (*rootfs.parts, *rootfs.registry.blobs)}
+        assert large.isdisjoint(sim.operators[-1].effects.names)
         assert registries(sim) == dict.fromkeys(("m1", "m2", "m3"), registries(sim)["m1"])
         assert [addresses(sim, name) for name in HOSTS] == [["m1", "m2", "m3"]] * 4
         assert len(set(sim.kube.dns_nodes)) == 2

@@ -57,6 +57,12 @@ def test_logins_follow_the_spec_between_other_operations(seed):
     assert day_two.run(seed)[0].problems == []
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", [110001, 110002, 110003])
+def test_work_goes_on_while_sources_and_secrets_vanish(seed):
+    assert day_two.run(seed)[0].problems == []
+
+
 async def _no_review(_guard, _view):
     return False
 

@@ -19,7 +19,7 @@ DROPPED = {
     "kubelet": {"featureGates": {GATE: True}},
     "kubeProxy": {"featureGates": {GATE: True}},
 }
-PREPARATIONS = {"prepare-update", "ask-programs", "registry-tree", "registry-parts", "registry-copy", "etcd-snapshot-update"}
+PREPARATIONS = {"prepare-update", "ask-programs", "registry-tree", "registry-parts", "registry-copy", "etcd-snapshot-update", "keep-images"}
 FLOW_SCHEMAS = DeprecatedApi(35, "flowcontrol.apiserver.k8s.io/v1beta3", "flowschemas")
 
 

@@ -14,10 +14,12 @@ from sealcluster.core.ops import (
     ExchangeParts,
     FetchParts,
     InstallRootfs,
+    KeepParts,
     OfferParts,
     PrepareRegistry,
     PullImages,
     RefreshImages,
+    ReplaceDamaged,
 )
 from simulator.model import etc_hosts
 from simulator.model.execution import Execution, Failed, simulates
@@ -52,6 +54,8 @@ def read_parts(run: Execution, digests: tuple[str, ...]) -> list[bytes]:
     lacking = [d for d in digests if d not in run.machine.store]
     if lacking:
         raise Failed(1, f"{lacking[0][:12]}: not in the store")
+    if damaged := run.machine.damaged_parts.intersection(digests):
+        raise Failed(1, f"unpacking part {min(damaged)}: tar failed")
     return [run.model.content[d] for d in digests]
 
 
@@ -75,7 +79,7 @@ async def install_rootfs(run: Execution, op: InstallRootfs) -> None:
     await run.spend(0.2)
     if not op.keep_parts:
         for digest in op.parts:
-            run.machine.store.pop(digest, None)
+            run.machine.drop_part(digest)
 
 
 @simulates(FetchParts, seconds=(1.0, 15.0))
@@ -91,6 +95,8 @@ async def fetch_parts(run: Execution, op: FetchParts) -> None:
         named = f"sha256:{digest}" in tree.links.values() and digest in tree.blobs
         if not (named if op.places else digest in tree.repositories.get(op.repository, ())):
             raise Failed(1, f"GET /v2/{op.repository}/blobs/sha256:{digest[:12]}: 404 blob unknown")
+        if any(digest in other.damaged_blobs for other in run.model.machines.values() if other.registry.served() is tree):
+            raise Failed(1, f"sha256:{digest[:12]}: the received data have another digest")
         if run.machine.files.full:
             raise Failed(1, "wget: write error: No space left on device")
         run.machine.store[digest] = len(run.model.content[digest])
@@ -185,10 +191,39 @@ async def commit_registry(run: Execution, op: CommitRegistry) -> None:
     if op.parts:
         for former in tree.repositories.get(op.parts_repository, set()) - set(op.parts):
             tree.blobs.discard(former)
-            store.pop(former, None)
+            run.machine.drop_part(former)
         tree.blobs.update(op.parts)
         tree.repositories[op.parts_repository] = set(op.parts)
     await run.spend(0.2)
+
+
+@simulates(KeepParts, seconds=(0.1, 2.0))
+async def keep_parts(run: Execution, op: KeepParts) -> None:
+    """List the parts that stay, flush them, and delete those of other images."""
+    machine = run.machine
+    if machine.files.full:
+        raise Failed(1, "listing the kept parts: the disk may be full")
+    await run.spend(1.0)
+    listed = machine.kept | dict(op.images)
+    machine.kept = {description: parts for description, parts in listed.items() if description in op.descriptions}
+    for description, parts in listed.items():
+        for digest in (description, *parts):
+            machine.drop_part(digest)
+    machine.flushed_at |= dict.fromkeys(filter(machine.keeps, machine.store), run.now)
+
+
+@simulates(ReplaceDamaged, seconds=(0.1, 2.0))
+async def replace_damaged(run: Execution, op: ReplaceDamaged) -> None:
+    """Delete damaged parts, and replace damaged blobs by good parts."""
+    machine = run.machine
+    await run.spend(1.0)
+    for digest in op.digests:
+        if digest in machine.damaged_parts:
+            machine.damaged_parts.remove(digest)
+            machine.store.pop(digest, None)
+        elif digest in machine.store:
+            machine.damaged_blobs.discard(digest)
+            machine.drop_part(digest)
 
 
 @simulates(PrepareRegistry, seconds=(0.05, 0.3))

@@ -241,7 +241,7 @@ async def refresh_configuration(run: Execution, op: RefreshConfiguration) -> Non
         kube.settings = op.config.decode()
         kube.version = configs.read_init(op.config, machine.hostname, machine.address).version
     for part in op.parts:
-        machine.store.pop(part, None)
+        machine.drop_part(part)
 
 
 def _image_in(manifest: bytes) -> str:

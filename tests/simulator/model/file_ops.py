@@ -133,7 +133,7 @@ async def run_commands(run: Execution, op: RunCommands) -> None:
         await run.spend(0.9 / len(op.commands))
         await bash(run, op.workdir, command, op.env)
     for digest in op.parts:
-        run.machine.store.pop(digest, None)
+        run.machine.drop_part(digest)
 
 
 @simulates(GenerateCSRs, seconds=(0.5, 3.0))

@@ -21,6 +21,7 @@ from sealcluster.core.redact import Redactor
 from sealcluster.engine.executor import FENCE
 from sealcluster.host.jobs import masked
 from sealcluster.host.output import managed_by_another
+from sealcluster.phases.keep_images import KeepImages
 from sealcluster.rules.distribute_registry import COPY_JOB
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
@@ -29,7 +30,7 @@ from simulator.model.content_ops import unpack
 from simulator.model.execution import Execution, Failed
 from simulator.model.interpreter import carry_out
 from simulator.model.jobs import JobRun
-from simulator.model.machine import Machine
+from simulator.model.machine import WRITEBACK, Machine
 from simulator.model.model import Model
 from simulator.model.pod_network import PROBE_TIMEOUT
 
@@ -197,8 +198,10 @@ class ModelHost:
             for cut in machine.jobs.interrupt():
                 self.model.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
         for other in machine.jobs.running():
-            # The fence step writes no file, and a copy of the registry only adds blobs to the store.
-            harmless = not {FENCE, COPY_JOB}.isdisjoint((job.step, other.key[0])) and not job.step == other.key[0] == COPY_JOB
+            # The fence step writes no file. The others only add to the store, or delete what no other job can use.
+            of_store = {COPY_JOB, *KeepImages.background_jobs}
+            is_twice = job.step == other.key[0] and job.step in of_store
+            harmless = not {FENCE, *of_store}.isdisjoint((job.step, other.key[0])) and not is_twice
             if not harmless and conflicts_with(type(job.op).__name__, other.kind):
                 self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
         flushed = not is_repeatable(job.op)
@@ -313,8 +316,26 @@ class ModelHost:
             sent += step
         machine.partial.pop(digest, None)
         machine.store[digest] = size
+        machine.flushed_at[digest] = self.model.now() + WRITEBACK
         self.model.ledger.bytes_sent[machine.name] += sent
         return sent
+
+    @contextlib.asynccontextmanager
+    async def read_content(self, digest: str, tree: str, cluster_id: str) -> AsyncIterator[AsyncIterator[bytes] | None]:
+        """Read a part or a blob, whether it is damaged or not."""
+        machine = await self._connect("connect")
+        self._check_owner(machine, cluster_id, "reading a part")
+        in_tree = tree in machine.registry.trees and digest in machine.registry.trees[tree].blobs
+        is_damaged = digest in (machine.damaged_parts if digest in machine.store else machine.damaged_blobs)
+
+        async def blocks() -> AsyncIterator[bytes]:
+            content = self.model.content[digest]
+            async with self._require_connection(machine, "reading a part"):
+                await asyncio.sleep(len(content) / BYTES_PER_SECOND * machine.slow + 0.002)
+            self.model.ledger.parts_read[digest] += 1
+            yield content[::-1] if is_damaged else content
+
+        yield blocks() if digest in machine.store or in_tree else None
 
     @contextlib.asynccontextmanager
     async def read_snapshot(self, number: int, cluster_id: str) -> AsyncIterator[Database]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import hashlib
 import tempfile
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
@@ -30,7 +31,8 @@ HELLO = "registry.example/hello:v1"
 
 
 class ModelImages:
-    """A registry with six images. Faults: `failing` (number of next pulls that fail), `denied` (references that need credentials)."""
+    """A registry with six images. Faults: `failing` (number of next pulls that fail), `denied` (references that need
+    credentials), `offline` (no source answers). It is also the operators' store, which has only what was pulled or received."""
 
     def __init__(self, timing: Timing) -> None:
         self._timing = timing
@@ -44,6 +46,14 @@ class ModelImages:
         self.haproxy = "sha256:" + "1" * 64
         """What the tag of the built-in Kubernetes' haproxy names now."""
         self.failing = 0
+        self.offline = False
+        self.requests = 0
+        """How often a source was asked."""
+        self._store: dict[str, bytes] = {}
+        self._records: dict[tuple[str, str, str, bool], Built] = {}
+        """The images in the store, by reference, architecture, digest, and whether a login was given."""
+        self._owned: dict[object, set[str]] = {}
+        """The content that each user has brought."""
         self.denied: set[str] = set()
         self.resolved: list[tuple[str, str]] = []
         """Reference and architecture of every successful pull."""
@@ -80,6 +90,7 @@ class ModelImages:
     ) -> ImageInfo:
         """Pull an image."""
         await asyncio.sleep(self._timing.sample("image-pull", ref))
+        self._ask_source(ref)
         if self.failing > 0:
             self.failing -= 1
             raise TransientError(
@@ -104,11 +115,51 @@ class ModelImages:
                 raise TerminalError(f"pulling {ref}: {digest} is gone", reason=Reason.IMAGE_NOT_FOUND, remedy="push it again")
             built = self.untagged[digest]
         self.resolved.append((ref, arch))
-        self.held.setdefault(user, set()).add((name, ref))
+        self._records[ref, arch, built.info.digest, bool(auth.auths)] = built
+        self._store |= built.content
+        return self._hold(built, name, user)
+
+    def _ask_source(self, ref: str) -> None:
+        self.requests += 1
+        if self.offline:
+            raise TransientError(f"pulling {ref}: connection refused", reason=Reason.IMAGE_PULL_FAILED)
+
+    def _hold(self, built: Built, name: str, user: object) -> ImageInfo:
+        self.held.setdefault(user, set()).add((name, built.info.ref))
+        self._owned.setdefault(user, set()).update(built.content)
         return replace(built.info, name=name)
+
+    async def stored(
+        self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
+    ) -> ImageInfo | None:
+        """The image if the store has it."""
+        built = self._records.get((ref, arch, digest, bool(auth.auths)))
+        if built is None:
+            return None
+        await asyncio.sleep(self._timing.sample("image-pull", ref))
+        return self._hold(built, name, user)
+
+    async def has(self, digest: str, user: object) -> bool:
+        """Whether the store has this content for the user."""
+        return digest in self._store and digest in self._owned.get(user, ())
+
+    async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
+        """Store content if it has this digest."""
+        content = b"".join([block async for block in blocks])
+        if len(content) > limit or hashlib.sha256(content).hexdigest() != digest:
+            return False
+        self._store[digest] = content
+        self._owned.setdefault(user, set()).add(digest)
+        return True
+
+    def empty_store(self) -> None:
+        """Lose all that was pulled or received, as a new pod does."""
+        self._store.clear()
+        self._records.clear()
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """The newest patch of each minor version in the repository."""
+        self._ask_source(ref)
         if is_built_in(ref):
             return {minor(known): f"kubernetes:{known.rpartition(':')[2]}" for known in (ROOTFS, NEWER, FAR)}
         if ref.startswith("oci-archive:"):
@@ -122,16 +173,17 @@ class ModelImages:
         kept = self.held.pop(user, set()) & set(keep)
         if kept:
             self.held[user] = kept
+        if not keep:
+            self._owned.pop(user, None)
 
     @asynccontextmanager
     async def open_part(self, digest: str) -> AsyncIterator[Path]:
         """Path of a file with the part's content."""
         path = self._directory / digest
+        content = self._store.get(digest) or self.snapshots.get(digest)
+        if content is None:
+            raise TransientError(f"opening content {digest[:12]}: the image store does not have it", reason=Reason.IMAGE_PULL_FAILED)
         if digest not in self._written:
-            content = next((b.content[digest] for b in (*self.images.values(), *self.untagged.values()) if digest in b.content), None)
-            content = content or self.snapshots.get(digest)
-            if content is None:
-                raise TerminalError(f"reading part {digest[:12]}: no resolved image contains it", reason=Reason.IMAGE_CORRUPT)
             path.write_bytes(content)
             self._written.add(digest)
         yield path

@@ -413,7 +413,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
             kube.proxies_replaced_at = [run.now + PROXY_REPLACEMENT * (place + 1) for place in range(len(kube.nodes))]
     await run.spend(0.3)
     for part in op.parts:
-        machine.store.pop(part, None)
+        machine.drop_part(part)
 
 
 @simulates(KubeadmConfigure, seconds=(5.0, 30.0))

@@ -23,6 +23,8 @@ class Ledger:
     """By cluster ID: CA certificates that were ever written to a machine."""
     bytes_sent: Counter[str] = field(default_factory=Counter)
     """By machine, over SSH."""
+    parts_read: Counter[str] = field(default_factory=Counter)
+    """By digest, from machines over SSH."""
     layers_pulled: Counter[str] = field(default_factory=Counter)
     """By container image: how many machines got its layer from the registry before they joined."""
     calls: Counter[str] = field(default_factory=Counter)

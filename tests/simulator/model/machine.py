@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import ipaddress
+import math
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -156,6 +157,13 @@ class Machine:
     units: Units = field(default_factory=Units)
     store: dict[str, int] = field(default_factory=dict)
     """Content parts by sha256, with their size. The model keeps the bytes."""
+    kept: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The parts that stay in the store after their use, by the description of their image."""
+    flushed_at: dict[str, float] = field(default_factory=dict)
+    """When kept parts are safe from a loss of power."""
+    damaged_parts: set[str] = field(default_factory=set)
+    damaged_blobs: set[str] = field(default_factory=set)
+    """Content of the store, and of the registry, that differs from its digest."""
     partial: dict[str, int] = field(default_factory=dict)
     """Bytes received of parts whose transfer was interrupted."""
     images: set[str] = field(default_factory=set)
@@ -276,11 +284,30 @@ class Machine:
             self.jobs.runs.pop((entry.step, entry.digest, entry.attempt), None)
         self.unflushed.clear()
         for digest in sorted(self.store)[::2]:
-            del self.store[digest]
+            if not self.keeps(digest) or self.flushed_at.get(digest, math.inf) > now:
+                del self.store[digest]
         return [entry for entry, _ in lost]
+
+    def keeps(self, digest: str) -> bool:
+        """Tell whether this is the description or a part of an image that the machine keeps."""
+        return any(digest in (description, *parts) for description, parts in self.kept.items())
+
+    def drop_part(self, digest: str) -> None:
+        """Delete a part from the store after its use, unless it is kept."""
+        if not self.keeps(digest):
+            self.store.pop(digest, None)
+
+    def damage(self, digest: str) -> None:
+        """Let the disk change some content. A part in the store and its blob in the registry are one file."""
+        self.damaged_parts |= {digest} & self.store.keys()
+        self.damaged_blobs |= {digest for tree in self.registry.trees.values() if digest in tree.blobs}
 
     def verify_store(self) -> None:
         """Verify the digests of parts from an earlier boot. Intact parts can then be used."""
+        if self.verified_boot != self.boots:
+            for digest in self.damaged_parts:
+                self.store.pop(digest, None)
+            self.damaged_parts.clear()
         self.verified_boot = self.boots
 
     def offered_port(self, now: float) -> int | None:
@@ -323,6 +350,7 @@ class Machine:
         self.unflushed.clear()
         self.owner, self.fence, self.generation = None, 0, None
         self.snapshots, self.aside, self.prepared, self.restores = (), {}, None, frozenset()
+        self.kept, self.flushed_at, self.damaged_parts, self.damaged_blobs = {}, {}, set(), set()
         self.offers = self.firewall_rules = self.schedule = None
         self.units.remove(SNAPSHOT_TIMER)
         self.files.remove(RECORDS_COPY)

@@ -4,6 +4,7 @@ import asyncio
 import base64
 import copy
 import json
+from dataclasses import replace
 
 import yaml
 
@@ -34,6 +35,8 @@ class OwnCluster:
     def __init__(self, cli):
         self.cli, self.environment, self.model, self.kube = cli, cli.environment, cli.environment.model, cli.environment.kube
         self.environment.images.add(operator_image())
+        self.images = self.environment.images
+        """The sources that the operator reaches, and its store."""
         self.starts = 0
         self.enabled = True
         """False: the operator's pod does not start."""
@@ -82,7 +85,12 @@ class OwnCluster:
 
     async def _operate(self):
         self.starts += 1
-        manager = Manager(KubeClient(self.kube), ModelAdapters(self.environment), f"operator-{self.starts}", own_cluster=KEY[1:])
+        adapters = ModelAdapters(self.environment)
+        ports = adapters.ports
+        adapters.ports = lambda management: replace(ports(management), images=self.images)
+        if self.images is not self.environment.images:
+            self.images.empty_store()
+        manager = Manager(KubeClient(self.kube), adapters, f"operator-{self.starts}", own_cluster=KEY[1:])
         try:
             events = self.kube.watch("sealclusters", None, self.kube.store.version)
             for body in self.kube.store.listed("sealclusters", None):

@@ -187,7 +187,8 @@ def test_a_backup_of_a_release_brings_the_records_back(cli, backup):
     done = cli("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--yes")
     assert done.code == 0, done.err
     assert "nothing to do" in cli("retry", "--password-file", str(cli.password)).err
-    assert steps_since(cli, started) == safeguards_of(backup.parents[1]), "the hosts get a copy of the recovered records"
+    copies = {"keep-images", *safeguards_of(backup.parents[1])}
+    assert steps_since(cli, started) == copies, "the hosts get a copy of the recovered records, and with the retry one of the images"
 
 
 def test_a_released_copy_of_the_records_opens_whole_and_needs_no_new_one():

@@ -14,7 +14,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import Handover, put_text
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.secret_data import AGENT, IDENTITY
-from simulator.model.images import NEWER
+from simulator.model.images import FAR, HELLO, NEWER, ModelImages
 from simulator.model.objects import ObjectApi
 from simulator.model.volumes import add_local_volume
 
@@ -303,12 +303,38 @@ def test_a_lost_state_directory_is_recovered_from_a_host(lone):
     assert lone.body["spec"]["hosts"][-1]["name"] == "w"
 
 
-@pytest.mark.parametrize("mirror", ["http://127.0.0.1:5081", "https://user:word@mirror.example", "site.tar"])
-def test_a_mirror_that_the_operator_cannot_get_is_refused_at_once(own, mirror, monkeypatch):
+def cut_off_operator(own, monkeypatch):
+    """Let the operator reach no source, and give the command line the file site.tar."""
     monkeypatch.chdir(own.cli.folder)
     (own.cli.folder / "site.tar").touch()
-    done = own.cli.run("--self-managed", "--mirror", mirror)
-    assert (done.code, "operator.mirror" in done.err, "word@" in done.err, jobs(own)) == (2, True, False, {})
+    own.images = ModelImages(own.model.timing)
+    own.images.offline = True
+
+
+@pytest.mark.parametrize("mirror", ["http://127.0.0.1:5081", "https://user:word@mirror.example", "site.tar"])
+def test_a_mirror_that_only_this_computer_can_use_is_not_passed_on(own, mirror, monkeypatch):
+    cut_off_operator(own, monkeypatch)
+    succeeds(own.cli.run("--self-managed", "--mirror", mirror))
+    assert own.body["spec"]["images"][2]["values"]["operator"] == {"mirror": ["none"]}
+    assert own.images.requests == 0
+
+
+def test_the_command_line_brings_the_images_with_which_the_operator_upgrades_and_installs(own, monkeypatch):
+    cut_off_operator(own, monkeypatch)
+    succeeds(own.cli.run("--self-managed", "--mirror", "site.tar"))
+    done = succeeds(own.cli("run", FAR, HELLO, "--nodes", "10.0.0.12"))
+    assert "upgrade the control plane to v1.35.2" in done.err
+    assert {node.version for node in own.nodes().values()} == {"v1.36.1"}
+    state = json.loads(own.secret("default-state", "state.json"))
+    assert (state["holder"].startswith("operator-"), state["guests"]["hello"]["rc"], own.images.requests) == (True, 0, 0)
+
+
+def test_an_edit_with_kubectl_goes_on_once_a_command_has_brought_its_image(own, monkeypatch):
+    cut_off_operator(own, monkeypatch)
+    succeeds(own.cli.run("--self-managed", "--mirror", "site.tar"))
+    own.patch([{"op": "add", "path": "/spec/images/-", "value": {"name": "hello", "ref": HELLO}}])
+    own.until("Stalled")
+    succeeds(own.cli("retry"))
 
 
 def test_the_operator_gets_the_mirror_and_registries(own):

@@ -13,8 +13,10 @@ import pytest
 
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.kept_images import describe, description_digest, parse_description
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.errors import ArchMismatch, ImageNotFound, InvalidReference, RegistryUnavailable, StoreFull, UnsupportedImage
+from sealcluster.images.mirror import Mirror
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from sealcluster.images.store.content import ContentStore
@@ -331,3 +333,53 @@ async def test_the_newest_patches_come_from_all_pages_of_the_registry_s_tags(reg
     assert found == {"v1.33": f"{repository}:v1.33.13", "v1.34": f"{repository}:v1.34.10", "v1.36": ref}
     assert registry.requests["tags"] == 4
     assert await service.newest_patches("oci-archive:/tmp/kubernetes.tar", AUTH) == {}
+
+
+async def blocks_of(*blocks):
+    for block in blocks:
+        yield block
+
+
+async def test_an_image_in_the_store_is_found_without_its_registry_but_only_with_the_same_login(registry, service):
+    ref = registry.add([rootfs()])
+    login = PullAuth({registry.address: ("user", "word")})
+    first = await service.resolve("kubernetes", ref, "amd64", login, user="first")
+    registry.requests.clear()
+    assert await service.stored("kubernetes", ref, "amd64", AUTH, digest=first.digest, user="other") is None
+    assert not await service.has(first.parts[0].digest, "other")
+    assert await service.stored("kubernetes", ref, "amd64", login, digest=first.digest, user="same") == first
+    assert await service.has(first.parts[0].digest, "same")
+    assert registry.requests == {}
+
+
+async def test_received_content_is_verified_and_belongs_to_its_user(service, settings):
+    digest, whose = sha(b"content"), {"name": "app", "ref": "app:v1", "user": "me"}
+    assert not await service.receive(digest, 7, blocks_of(b"con", b"TENT"), **whose)
+    assert not await service.receive(digest, 6, blocks_of(b"con", b"tent"), **whose)
+    assert [*(settings.store / "blobs").iterdir(), *(settings.store / "scratch").iterdir()] == []
+    assert await service.receive(digest, 7, blocks_of(b"con", b"tent"), **whose)
+    assert (await service.has(digest, "me"), await service.has(digest, "another")) == (True, False)
+    await service.release("me", keep=[("app", "app:v1")])
+    async with service.open_part(digest) as path:
+        assert path.read_bytes() == b"content"
+    assert await service.has(digest, "me")
+    await service.release("me")
+    assert not await service.has(digest, "me")
+
+
+async def test_the_mirror_none_keeps_every_source_from_being_asked(tmp_path):
+    service = ImageService(ImageSettings(tmp_path, mirror=Mirror.parse(["none"])))
+    try:
+        for ref in ("kubernetes:v1.34.3", "chart:https://charts.invalid/shop:1.0.0"):
+            with pytest.raises(ImageNotFound, match="the mirror setting is none") as refused:
+                await service.resolve("image", ref, "amd64", AUTH)
+            assert "sealcluster retry --mirror" in refused.value.remedy
+        assert await service.newest_patches("kubernetes:v1.34.3", AUTH) == {}
+    finally:
+        await service.close()
+
+
+async def test_the_description_of_an_image_gives_the_same_image_and_the_same_digest(registry, service):
+    info = await service.resolve("kubernetes", registry.add([rootfs()]), "amd64", AUTH)
+    again = parse_description(describe(info))
+    assert (again, description_digest(again)) == (info, sha(describe(info)))

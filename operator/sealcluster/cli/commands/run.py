@@ -35,7 +35,7 @@ def run(
     found = draft(context, options)
     before, document = found.stored, found.document
     if options.self_managed:
-        pass_settings(document["spec"], settings_for(records, registries, afresh=found.afresh))
+        pass_settings(document["spec"], settings_for(records, registries, afresh=found.afresh), before)
     known = {host["address"] for host in found.settled.get("hosts", ())}
     keys = refer_to_keys(document["spec"], options, login, new=before is None, known=known)
     request = Request(validated(document), login=login, registries=registries, based_on=generation(before), keys=keys)

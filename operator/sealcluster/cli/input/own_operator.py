@@ -1,4 +1,4 @@
-"""Turns `--self-managed` into an entry of `spec.images`, and checks that its operator can reach the images."""
+"""Turns `--self-managed` into an entry of `spec.images`, and tells whether its operator can reach the images."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
-from sealcluster.images.mirror import VARIABLE, Mirror, split
+from sealcluster.images.mirror import NONE, VARIABLE, Mirror, split
 from sealcluster.render.manifests import merged
 from sealcluster.rules.self_management import operator_entry, value_at
 
@@ -49,36 +49,34 @@ def refuse_other_version(spec: SealClusterSpec) -> None:
         )
 
 
-def pass_settings(spec: Document, settings: Settings) -> None:
-    """Gives the operator the command line's mirrors and registries, unless its values name some."""
+def pass_settings(spec: Document, settings: Settings, before: SealCluster | None) -> None:
+    """Gives the operator the command line's mirrors and registries, unless its values name some.
+
+    In place of mirrors that only this computer can use, a new operator is told to ask no source. Commands then bring the
+    images. One that is installed may be of a release that does not know that setting.
+    """
+    entry = next(image for image in spec["images"] if image["name"] == OPERATOR)
     mirrors = _mirrors(settings)
-    operator = {"mirror": mirrors if all(map(_is_public, mirrors)) else [], "insecureRegistries": list(settings.insecure_registries)}
+    if not all(map(_is_public, mirrors)):
+        is_installed = before is not None and before.spec.image(OPERATOR) is not None
+        mirrors = [] if is_installed else [NONE]
+    elif mirrors and value_at(entry["values"], "operator", "mirror") == [NONE]:
+        del entry["values"]["operator"]["mirror"]
+    operator = {"mirror": mirrors, "insecureRegistries": list(settings.insecure_registries)}
     values: Document = {"operator": {key: value for key, value in operator.items() if value}}
     if settings.registry_ca:
         values["extraCA"] = {"pem": read(Path(settings.registry_ca))}
-    entry = next(image for image in spec["images"] if image["name"] == OPERATOR)
     entry["values"] = merged({key: value for key, value in values.items() if value}, entry["values"])
 
 
-def refuse_unreachable_images(spec: SealClusterSpec, settings: Settings) -> None:
-    """Raises TerminalError if the cluster is to manage itself with images that only this computer can get."""
+def needs_supply(spec: SealClusterSpec, settings: Settings) -> bool:
+    """Returns True if the operator inside the cluster may be unable to get an image that this computer can."""
     entry = operator_entry(spec)
-    if entry is None or entry.values_from:  # those values may hold anything
-        return
-    values = entry.values or {}
-    files = [image.name for image in spec.images if str(image.ref).startswith(("oci-archive:", "docker-archive:"))]
-    if files and not value_at(values, "archives", "existingClaim"):
-        raise TerminalError(
-            f"making the cluster manage itself: its operator cannot read the files of the images {', '.join(files)}",
-            reason=Reason.INVALID_SPEC,
-            remedy="push them to a registry, and name them by it",
-        )
-    if _mirrors(settings) and not value_at(values, "operator", "mirror") and not value_at(values, "operator", "extraEnv"):
-        raise TerminalError(
-            "making the cluster manage itself: its operator has no mirror, and cannot take over a file, a local address or a password",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"name one that the control-plane hosts reach in the value operator.mirror: --set {OPERATOR}.operator.mirror=URL",
-        )
+    if entry is None:
+        return False
+    has_files = any(str(image.ref).startswith(("oci-archive:", "docker-archive:")) for image in spec.images)
+    of_operator = value_at(entry.values or {}, "operator", "mirror") or []
+    return has_files or of_operator == [NONE] or any(mirror not in of_operator for mirror in _mirrors(settings))
 
 
 def _mirrors(settings: Settings) -> list[str]:

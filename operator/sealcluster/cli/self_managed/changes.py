@@ -6,17 +6,23 @@ import secrets
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sealcluster.api import RETRY_ANNOTATION, InvalidSealCluster, parse
+from sealcluster.api import RETRY_ANNOTATION, SUPPLIED_IMAGES_ANNOTATION, InvalidSealCluster, parse
 from sealcluster.cli.context import Context
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.own_operator import needs_supply
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane.pivot import for_operator, texts_for_operator
 from sealcluster.cli.options import Format, WaitOptions
 from sealcluster.cli.self_managed.access import Body, own_cluster
 from sealcluster.cli.self_managed.follow import follow
-from sealcluster.cli.session import acknowledge
+from sealcluster.cli.session import acknowledge, desired_of, holder_identity
+from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TransientError
+from sealcluster.core.kept_images import Supplied, supplied_text
 from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.plan import Problem
+from sealcluster.engine import Engine
 from sealcluster.kube.errors import Conflict
 from sealcluster.kube.pivot import put_text, resource_of
 from sealcluster.kube.resources import SEALCLUSTERS
@@ -35,6 +41,7 @@ def change(
         annotations = dict.fromkeys(before.metadata.annotations) | annotations
         labels = dict.fromkeys(before.metadata.labels) | labels
     asked = _retry(context)
+    annotations[SUPPLIED_IMAGES_ANNOTATION] = _supply(context, records, request) if needs_supply(wanted.spec, records.settings()) else None
 
     async def work() -> None:
         async with own_cluster(context, records) as own:
@@ -61,6 +68,22 @@ def change(
 
     context.environment.run(work())
     return follow(context, records, asked, wait.timeout_seconds, output)
+
+
+def _supply(context: Context, records: Records, request: Request) -> str:
+    """Puts the images of the request on the cluster's hosts, and returns the annotation with which the operator finds them."""
+    management = ReadOnlyManagement(records.management, request.referenced)
+
+    async def work() -> tuple[list[Supplied], list[Problem]]:
+        async with context.environment.connect(context.common.root, records.settings()) as connections:
+            ports = connections.ports(management)
+            return await Engine(desired_of(request.cluster), ports, holder=holder_identity(), listener=lambda _report: None).supply()
+
+    with context.spinner(f"bringing the images into {records.name}"):
+        supplied, problems = context.environment.run(work())
+    for problem in problems:
+        print_message(f"warning: {problem.message}", problem.remedy)
+    return supplied_text(supplied)
 
 
 def ask(context: Context, records: Records, annotations: Mapping[str, str], wait: WaitOptions) -> bool:

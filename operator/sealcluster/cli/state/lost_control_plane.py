@@ -56,6 +56,20 @@ class ImagesAndSnapshot:
         """As in `Images`."""
         return await self._images.resolve(name, ref, arch, auth, progress, digest=digest, user=user, origin=origin)
 
+    async def stored(
+        self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
+    ) -> ImageInfo | None:
+        """As in `Images`."""
+        return await self._images.stored(name, ref, arch, auth, digest=digest, user=user, origin=origin)
+
+    async def has(self, digest: str, user: object) -> bool:
+        """As in `Images`."""
+        return await self._images.has(digest, user)
+
+    async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
+        """As in `Images`."""
+        return await self._images.receive(digest, limit, blocks, name=name, ref=ref, user=user)
+
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """As in `Images`."""
         return await self._images.newest_patches(ref, auth)

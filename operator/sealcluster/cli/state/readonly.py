@@ -7,7 +7,7 @@ therefore never takes a cluster away from another command or an operator, and le
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
@@ -133,6 +133,20 @@ class NoImages:
     ) -> ImageInfo:
         """Refuses."""
         raise TransientError(f"resolving {ref}: this command does not use images", reason=Reason.IMAGE_PULL_FAILED)
+
+    async def stored(
+        self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
+    ) -> ImageInfo | None:
+        """Refuses, so that no host is asked either."""
+        return await self.resolve(name, ref, arch, auth)
+
+    async def has(self, digest: str, user: object) -> bool:
+        """Refuses."""
+        raise _read_only("images")
+
+    async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
+        """Refuses."""
+        raise _read_only("images")
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """Refuses."""

@@ -154,6 +154,35 @@ class CommitRegistry(Op):
         return inputs.put("in/links.tar", archive).put("in/tags", tags)
 
 
+@operation(script="op_keep_parts", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class KeepParts(Op):
+    """Keep the descriptions and parts of images in the store, also after their use. Delete those of images that it kept before."""
+
+    images: tuple[tuple[str, tuple[str, ...]], ...]
+    """The digest of each image's description, with those of its parts. They need not be in the store yet."""
+    descriptions: tuple[str, ...]
+    """All images that stay: these, and some that an earlier operation has named."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"descriptions": words(self.descriptions)})
+        for description, parts in self.images:
+            inputs.put(f"in/lists/{word(description)}", "".join(f"{word(digest)}\n" for digest in (description, *parts)))
+        return inputs
+
+
+@operation(script="op_replace_damaged", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class ReplaceDamaged(Op):
+    """Delete these contents from the store if they are damaged. Good ones replace damaged blobs in the registry directory `root`."""
+
+    root: str
+    digests: tuple[str, ...]
+
+    def inputs(self) -> Inputs:
+        return Inputs({"root": self.root, "digests": words(self.digests)})
+
+
 @operation(script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="")
 @dataclass(frozen=True, slots=True)
 class PrepareRegistry(Op):

@@ -16,7 +16,7 @@ from sealcluster.core.ports.hosts import (
     HostTarget,
     OnStored,
 )
-from sealcluster.core.ports.images import Images, Progress, PullAuth
+from sealcluster.core.ports.images import Images, PartFiles, Progress, PullAuth
 from sealcluster.core.ports.pki import PKI, CertificatePolicy, Certs, NodeIdentity
 from sealcluster.core.ports.records import Backups, BackupTarget, Management, Records
 from sealcluster.core.ports.workload import ApiServer, DrainPods, SshWay, Workload, Workloads
@@ -43,6 +43,7 @@ __all__ = [
     "Management",
     "NodeIdentity",
     "OnStored",
+    "PartFiles",
     "Progress",
     "PullAuth",
     "Records",

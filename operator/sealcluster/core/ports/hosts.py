@@ -198,6 +198,13 @@ class HostPort(Protocol):
         """Return the digests that are neither in the store nor among the blobs of the registry directory `tree`, if one is given."""
         ...
 
+    def read_content(self, digest: str, tree: str, cluster_id: str) -> AbstractAsyncContextManager[AsyncIterator[bytes] | None]:
+        """Read a part from the store, or a blob from the registry directory `tree`; None if the host has neither. Nothing is verified.
+
+        Raises TransientError if the connection is lost, and the same errors as `run` if the host does not belong to this cluster.
+        """
+        ...
+
     def read_snapshot(self, number: int, cluster_id: str) -> AbstractAsyncContextManager[Database]:
         """Read the snapshot of etcd with this number. It is valid only inside the context.
 

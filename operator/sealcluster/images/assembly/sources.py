@@ -14,7 +14,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
 from sealcluster.images.manifest import Descriptor
-from sealcluster.images.mirror import REMEDY, Mirror, Server
+from sealcluster.images.mirror import NONE, REMEDY, Mirror, Server
 from sealcluster.images.progress import OnBytes
 from sealcluster.images.reference import RegistryReference
 from sealcluster.images.registry.credentials import Login, credentials_for, credentials_for_url
@@ -146,7 +146,7 @@ class Sources:
         """The mirror of a host."""
         if self.mirror.only_archives:
             raise InvalidReference(
-                f"downloading from {host}: the mirror setting names only archives ({', '.join(self.mirror.archives)})",
+                f"downloading from {host}: the mirror setting names only archives ({', '.join(self.mirror.archives) or NONE})",
                 remedy="use the archives with `run`, `apply` or the operator, or name a server too",
             )
         return self.mirror.server(host)

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import dataclasses
 import hmac
-import json
 import os
 import secrets
-from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any
 
-from sealcluster.core.images import ImageInfo, Part, RegistryTree
+from sealcluster.core.images import ImageInfo, Part
+from sealcluster.core.kept_images import describe, parse_description
 from sealcluster.images.digest import is_hex
 from sealcluster.images.store.content import ContentStore
 
@@ -28,7 +25,7 @@ def save(store: ContentStore, key: str, info: ImageInfo) -> None:
     """Write a record. Its content must be in the store."""
     store.lease.hold(store.usage, [key])
     with store.scratch() as scratch:
-        scratch.write_text(json.dumps(dataclasses.asdict(info), default=dict))
+        scratch.write_bytes(describe(info))
         scratch.replace(store.images / f"{key}.json")
 
 
@@ -37,11 +34,10 @@ def load(store: ContentStore, key: str) -> ImageInfo | None:
     store.lease.hold(store.usage, [key])
     path = store.images / f"{key}.json"
     try:
-        document: dict[str, Any] = json.loads(path.read_text())
-        info = _info(document)
+        info = parse_description(path.read_bytes())
     except FileNotFoundError:
         return None
-    except (ValueError, TypeError, KeyError):
+    except ValueError:
         path.unlink(missing_ok=True)  # corrupted by a crash or by hand; records can be recreated
         return None
     content = content_of(info)
@@ -81,17 +77,3 @@ def load_resolution(store: ContentStore, key: str) -> ImageInfo | None:
 def content_of(info: ImageInfo) -> tuple[Part, ...]:
     """Return all parts and registry blobs of an image."""
     return (*info.parts, *info.registry.blobs)
-
-
-def _parts(documents: list[Mapping[str, Any]]) -> tuple[Part, ...]:
-    return tuple(Part(**document) for document in documents)
-
-
-def _info(document: dict[str, Any]) -> ImageInfo:
-    registry = document.pop("registry")
-    links, manifests = (tuple((first, second) for first, second in registry[name]) for name in ("links", "manifests"))
-    tree = RegistryTree(_parts(registry["blobs"]), links, manifests)
-    document["parts"] = _parts(document["parts"])
-    for name in ("commands", "configs", "opaque"):
-        document[name] = tuple(document[name])
-    return ImageInfo(registry=tree, **document)

@@ -13,6 +13,7 @@ from sealcluster.core.images import ImageInfo
 from sealcluster.core.objects import short_list
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.inputs import VALUE_PREFIX, VERSION, wanted_add_on
+from sealcluster.rules.missing_inputs import is_held
 
 START_TIME = 600.0
 """Seconds after a change during which workloads without an error count as starting. They may be pulling images."""
@@ -47,11 +48,6 @@ def current_facts(view: ClusterView, name: str) -> AddOnFacts | None:
     if facts is None or facts.recorded_at != changed_at:
         return None
     return facts
-
-
-def lacks_values(view: ClusterView, name: str) -> bool:
-    """Return True if a Secret or ConfigMap with values of this add-on cannot be read."""
-    return any(problem.subject == name for problem in view.problems)
 
 
 def is_left_alone(view: ClusterView, name: str) -> bool:
@@ -99,9 +95,8 @@ def judge_add_on(view: ClusterView, image: ImageInfo) -> Verdict:
     facts = current_facts(view, image.name)
     if facts is not None and facts.tracked:
         return Verdict(AddOnState.UNMANAGED, f"{facts.tracked}, so SealCluster changes nothing")
-    if any(problem.missing_text for problem in view.problems) or lacks_values(
-        view, image.name
-    ):  # its desired state is unknown, so only its health is judged
+    is_desired_state_unknown = any(problem.missing_text for problem in view.problems) or is_held(view, image.name)
+    if is_desired_state_unknown:  # so only its health is judged
         return _judge_workloads(view, image, facts, record.time)
 
     wanted = wanted_add_on(view, image.name)

@@ -28,6 +28,7 @@ from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
 from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
 from sealcluster.rules.hosts_file import hosts_file_written
+from sealcluster.rules.kept_images import is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
@@ -298,9 +299,11 @@ def _awaits_drain_for_removal(view: ClusterView, host: HostView) -> bool:
 
 
 def reason_to_await_registry(view: ClusterView) -> Wait | None:
-    """Return the wait for the new container images, or None once hosts can pull them."""
+    """Return the wait for the new container images, or None once hosts can pull them and one keeps the cluster images."""
     if view.registry is None or not tree_ready(view, view.registry):
         return waits.for_step("the registry to hold the new images", "distribute-registry")
+    if is_getting_copy(view, view.registry):  # an update that has begun must be able to end without the images' sources
+        return waits.for_time(f"{view.registry.name} to get its copy of the cluster images", view.registry.name)
     return None
 
 

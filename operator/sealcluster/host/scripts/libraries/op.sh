@@ -100,7 +100,7 @@ flush_tree() {
 
 delete_parts() {
 	for part in $parts; do
-		rm -f "$S/store/$part"
+		drop_part "$part"
 	done
 }
 

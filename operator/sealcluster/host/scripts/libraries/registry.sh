@@ -17,7 +17,7 @@ forget_parts() {
 	for part in "$tree/docker/registry/v2/repositories/$offered/_layers/sha256"/*; do
 		digest=${part##*/}
 		[ -d "$part" ] && ! has_line "$parts" "$digest" || continue
-		echo "${part#"$tree/"}/link" | forget && rm -rf "$part" "$S/store/$digest" || return 1
+		echo "${part#"$tree/"}/link" | forget && rm -rf "$part" && drop_part "$digest" || return 1
 	done
 }
 

@@ -31,3 +31,8 @@ digest_of() {
 	hash=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || hash=$(sha256sum <"$1") || return 1
 	printf '%s\n' "${hash%% *}"
 }
+
+# drop_part <digest>: deletes a part from the store, unless it belongs to an image that this host keeps.
+drop_part() {
+	grep -q -s -x -F -e "$1" "$S"/kept/* || rm -f "$S/store/$1"
+}

@@ -1,5 +1,5 @@
 # Pulls the container images of the host's role, after loading the layers that came from other hosts.
-# Uses: images
+# Uses: images store
 # Inputs: root version role images layers optional
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || kubeadm=kubeadm

@@ -1,0 +1,51 @@
+"""Puts new images on a cluster's hosts, for an operator that cannot reach their sources."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core import paths
+from sealcluster.core.errors import TransientError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.image_records import settings_of
+from sealcluster.core.images import ImageInfo
+from sealcluster.core.kept_images import Supplied, description_digest
+from sealcluster.core.ports import Progress
+from sealcluster.core.view import ClusterView
+from sealcluster.engine.executor import Executor
+from sealcluster.rules.distribute_registry import TREE_JOB
+from sealcluster.rules.distribute_rootfs import parts_of
+
+
+async def supply(
+    executor: Executor, view: ClusterView, images: Mapping[str, Sequence[ImageInfo]], progress: Progress | None
+) -> list[Supplied]:
+    """Send a host what it lacks of these images, which are given by architecture, and return their names for the operator.
+
+    This only adds files to the host's store, under their digests. So it needs no fencing number, and the operator goes on.
+    """
+    host = _receiver(view)
+    supplied = []
+    for arch, of_arch in images.items():
+        for image in of_arch:
+            entry = view.spec.image(image.name)
+            assert entry is not None
+            description = description_digest(image)
+            own = await executor.missing(host.name, [description, *parts_of([image])])
+            blobs = await executor.missing(host.name, [blob.digest for blob in image.registry.blobs], paths.registry_tree(view.name))
+            await executor.send(host.name, sorted(own | blobs), progress)
+            supplied.append(Supplied(image.name, image.ref, arch, settings_of(entry), description))
+    return supplied
+
+
+def _receiver(view: ClusterView) -> HostView:
+    """Return a host that has a registry and answers. The registry host comes first, because it needs all content anyway."""
+    for host in (*view.registry_hosts, *view.registry_copies, *view.hosts.values()):
+        if host.facts is not None and TREE_JOB in host.facts.journal:
+            return host
+    raise TransientError(
+        f"bringing images into {view.name}: no host that has the cluster's registry answers",
+        reason=Reason.HOST_UNREACHABLE,
+        remedy="run the same command again when one of them is back",
+    )
