@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
+from sealcluster.core.deliveries import NamedImages
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, DeprecatedApi, HostFacts, ServingRequest, Snapshot
 from sealcluster.core.inspection import HostInspection
@@ -359,6 +360,9 @@ class _CountedWorkload:
 
     async def dependents(self) -> tuple[Object, ...]:
         return await self._effects.read(self._inner.dependents)
+
+    async def named_images(self) -> NamedImages:
+        return await self._effects.read(self._inner.named_images)
 
     async def api_versions(self) -> frozenset[str]:
         return await self._effects.read(self._inner.api_versions)

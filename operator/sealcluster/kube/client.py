@@ -79,6 +79,11 @@ class KubeClient:
         answer = await self._call("GET", resource, namespace, query={"limit": "1"})
         return next(iter(answer.get("items") or ()), None)
 
+    async def revision(self, resource: Resource) -> int:
+        """Return the current revision of the etcd that stores this resource. It is the `resourceVersion` of a list."""
+        answer = await self._call("GET", resource, None, query={"limit": "1"}, answer_type=ONLY_METADATA)
+        return int(answer["metadata"]["resourceVersion"])
+
     async def create(self, resource: Resource, body: Object, namespace: str | None = None) -> Object:
         """Create an object. Raises Conflict (`exists`) if the name is taken."""
         return await self._call("POST", resource, namespace, body=_typed(resource, body), query={"fieldManager": FIELD_MANAGER})

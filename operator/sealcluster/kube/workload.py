@@ -18,6 +18,7 @@ from functools import partial
 from typing import TypeVar
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.deliveries import NamedImages
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
@@ -31,6 +32,7 @@ from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.lost_node import free_round
+from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
 from sealcluster.kube.objects import Objects
@@ -287,6 +289,10 @@ class KubeWorkload:
     async def dependents(self) -> tuple[Object, ...]:
         """Return the kind and the metadata of all claims, and of all objects that name an owner."""
         return await self._call(discovery.dependents)
+
+    async def named_images(self) -> NamedImages:
+        """Return the container images that pods, templates of pods, and custom resources name."""
+        return await self._call(named_images)
 
     async def api_versions(self) -> frozenset[str]:
         """Return the served APIs as Helm names them."""

@@ -21,6 +21,7 @@ from sealcluster.core.network_facts import NetworkObjects, UnreadyPod
 from sealcluster.core.ports import PKI, ApiServer
 from sealcluster.core.ports.workload import OUT_OF_SERVICE, Remains
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.named_images import DEFINITIONS
 from sealcluster.kube.resources import (
     CERTIFICATE_REQUESTS,
     DAEMON_SETS,
@@ -393,3 +394,24 @@ async def test_the_pods_of_a_lost_node_go_once_it_is_not_ready(workload: KubeWor
     assert (await workload.facts()).nodes["w1"].taints == ((OUT_OF_SERVICE, "nodeshutdown", "NoExecute"),)
     assert await client.find(PODS, "lost-0", "default") is None
     assert await client.delete(PODS, "lost-1", "default", at_once=True)
+
+
+async def test_images_are_found_in_templates_and_custom_resources(workload: KubeWorkload, client: KubeClient) -> None:
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    versions = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+    names = {"plural": "databases", "kind": "Database"}
+    definition = {"group": "acme.example", "scope": "Namespaced", "names": names, "versions": versions}
+    await client.create(DEFINITIONS, {"metadata": {"name": "databases.acme.example"}, "spec": definition})
+
+    async def is_served() -> bool:
+        return "acme.example/v1/Database" in await workload.api_versions()
+
+    await eventually(is_served, "the definition is served")
+    databases = Resource("acme.example", "v1", "databases", "Database")
+    await client.create(databases, {"metadata": {"name": "asleep"}, "spec": {"imageName": "acme/database:16"}}, "default")
+    pod = {"metadata": {"labels": {"app": "idle"}}, "spec": {"containers": [{"name": "main", "image": "acme/idle:1"}]}}
+    spec = {"replicas": 0, "selector": {"matchLabels": {"app": "idle"}}, "template": pod}
+    made = await client.create(DEPLOYMENTS, {"metadata": {"name": "idle"}, "spec": spec}, "default")
+    named = await workload.named_images()
+    assert named.references >= {"acme/database:16", "acme/idle:1"}
+    assert named.revision >= int(made["metadata"]["resourceVersion"])

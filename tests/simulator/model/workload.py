@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
+from sealcluster.core.deliveries import NamedImages, references_in
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
@@ -16,6 +17,7 @@ from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from sealcluster.core.ports.workload import Remains
 from simulator.model import lost_nodes
 from simulator.model.etcd import NO_SPACE
+from simulator.model.etcd_ops import WRITES_PER_SECOND
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.model import Model
 from simulator.model.objects import ObjectApi
@@ -28,6 +30,10 @@ class ModelWorkloads:
     def __init__(self, model: Model) -> None:
         self.model = model
         self.failing = False
+        self.incomplete_lists = False
+        """True while some kind of object cannot be listed."""
+        self.listings = 0
+        """How often all pods were read."""
 
     def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> ModelWorkload:
         return ModelWorkload(self, tuple(endpoints), in_use(pki.ca)[0])
@@ -235,6 +241,15 @@ class ModelWorkload:
     async def dependents(self) -> tuple[Object, ...]:
         """Return the metadata of the claims, and of the objects that name an owner."""
         return self._objects(await self._kube("listing all kinds")).dependents()
+
+    async def named_images(self) -> NamedImages:
+        """Return the container images that the objects name."""
+        kube = await self._kube("listing the container images in use")
+        self._parent.listings += 1
+        if self._parent.incomplete_lists:
+            raise TransientError("listing pods: 410 the list has expired", reason=Reason.ENDPOINT_UNREACHABLE)
+        references = frozenset(references_in([stored.body for stored in kube.objects.values()]))
+        return NamedImages(references, int(self._model.now() * WRITES_PER_SECOND))
 
     async def api_versions(self) -> frozenset[str]:
         """Return the served APIs."""

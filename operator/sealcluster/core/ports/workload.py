@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from sealcluster.core.deliveries import NamedImages
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
@@ -140,6 +141,10 @@ class Workload(Protocol):
 
     async def dependents(self) -> tuple[Object, ...]:
         """Return the kind and the metadata of all claims, and of all objects that name an owner, and the `UNSEEN` owners."""
+        ...
+
+    async def named_images(self) -> NamedImages:
+        """Return the container images that pods, templates of pods, and custom resources name. Raises unless all were read."""
         ...
 
     async def api_versions(self) -> frozenset[str]:
