@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from sealcluster.api import SealClusterSpec
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
-from simulator.scenarios import makes_copies
+from simulator.scenarios import tends_registry
 from simulator.simulation import Operator, Simulation, describe
 
 PATIENCE = 7200.0
@@ -52,10 +52,10 @@ class CheckedSimulation(Simulation):
         return await super().until(holds, limit, operator)
 
     async def settled(self, limit: float = PATIENCE) -> Report:
-        """Wait until the newest spec is applied, removed hosts are released, and hosts have their copies of the images."""
+        """Wait until the newest spec is applied, removed hosts are released, and the registry is copied and pruned."""
         generation = self.desired.generation
         return await self.until(
-            lambda r: r.view.generation == generation and r.ready and not r.view.leaving and not makes_copies(r.view), limit
+            lambda r: r.view.generation == generation and r.ready and not r.view.leaving and not tends_registry(r), limit
         )
 
     async def apply(self, spec: SealClusterSpec, limit: float = PATIENCE, **more: object) -> Report:

@@ -43,7 +43,7 @@ from simulator.model import foreign, lost_nodes, volumes
 from simulator.model.images import FLANNEL, NEWER, ROOTFS
 from simulator.model.machine import Machine
 from simulator.model.programs import DROPPED_GATES
-from simulator.scenarios import Outcome, finish, makes_copies
+from simulator.scenarios import Outcome, finish, tends_registry
 from simulator.simulation import Simulation, describe
 
 DAY = 86400.0
@@ -689,7 +689,7 @@ class Administrator:
         self._apply()
         await self.repair()
         await self.replace_pod()  # it reads all descriptions, and so replaces the damaged one that it meets first
-        assert await self.wait(PATIENCE, until=lambda report: report.ready and not makes_copies(report.view))
+        assert await self.wait(PATIENCE, until=lambda report: report.ready and not tends_registry(report))
         self._sim.images.offline = True
         await self.replace_pod()
         outages.break_entry(self._sim, self._rng, self._spec["images"])

@@ -13,6 +13,7 @@ from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
 from sealcluster.engine.executor import FENCE
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB
 from sealcluster.status.report import Report
+from simulator.former_images import lost_images
 from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in
 from simulator.model.machine import MANIFESTS, Machine
@@ -87,6 +88,8 @@ def check(sim: Simulation, report: Report) -> None:
         sim.model.violate(broken)
     for claim in _false_claims(sim, report):
         sim.model.violate(claim)
+    for loss in set(lost_images(sim)).difference(sim.model.ledger.violations):
+        sim.model.violate(loss)
     check_versions(sim.model, report.view.state.cluster_id)
     owners: dict[str, set[str]] = {}
     for machine in sim.model.machines.values():

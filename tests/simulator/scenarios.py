@@ -19,10 +19,10 @@ from sealcluster.api import (
 from sealcluster.core.authorities import in_use, replaced, rotating
 from sealcluster.core.backup_content import object_name
 from sealcluster.core.state import EncryptionRecord
-from sealcluster.core.view import ClusterView
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.phases.keep_images import storing_images
+from sealcluster.phases.prune_registry import pruning
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
@@ -64,9 +64,9 @@ def ready(report: Report) -> bool:
     return report.ready
 
 
-def makes_copies(view: ClusterView) -> bool:
-    """True while hosts get their copies of the registry and of the cluster images. Ready does not wait for that."""
-    return copying(view) or storing_images(view)
+def tends_registry(report: Report) -> bool:
+    """Return True while the registry or the cluster images are copied or pruned, which goes on after Ready."""
+    return copying(report.view) or storing_images(report.view) or pruning(report.view)
 
 
 def create(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
@@ -282,11 +282,11 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
 
 async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     """Replace the operator. The new one may save its fencing number, and must change nothing else."""
-    if (last := sim.operators[-1].last) is not None and makes_copies(last.view):
+    if (last := sim.operators[-1].last) is not None and tends_registry(last):
         try:
-            await sim.until(lambda report: not makes_copies(report.view), PATIENCE)
+            await sim.until(lambda report: not tends_registry(report), PATIENCE)
         except Crash:  # copies of the registry go on after Ready, and so do the effects at which an operator can die
-            await sim.run_until(lambda report: report.ready and not makes_copies(report.view), PATIENCE)
+            await sim.run_until(lambda report: report.ready and not tends_registry(report), PATIENCE)
     await sim.operators[-1].kill()
     successor = sim.start()
     await sim.until(ready, PATIENCE)

@@ -18,6 +18,7 @@ from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.keep_images import storing_images
+from sealcluster.phases.prune_registry import pruning
 from sealcluster.rules.host_removal import ineffective_acknowledgement
 
 
@@ -104,7 +105,8 @@ def is_finished(report: Report) -> bool:
         return report.released or _needs_user(report)
     if former_cluster(report.view) is not None:
         return True
-    if saving_keys(report.view) or (report.ready and (copying(report.view) or storing_images(report.view))):
+    tends_registry = report.ready and (copying(report.view) or storing_images(report.view) or pruning(report.view))
+    if saving_keys(report.view) or tends_registry:
         return False
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.add_ons import AddOnFacts
+from sealcluster.core.deliveries import Delivery
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.generation import Generation
 from sealcluster.core.needs import Needs
@@ -257,6 +258,8 @@ class HostFacts:
     """SHA-256 (hex) of the content parts in the host's store."""
     moved_tags: Mapping[str, str] = field(default_factory=dict)
     """Tags (``repository:tag``) in this host's registry that have named another container image before, with their digests."""
+    deliveries: tuple[Delivery, ...] = ()
+    """What SealCluster has put into this host's registry. Empty until it first does so with a release that records them."""
     files: Mapping[str, ManagedFile] = field(default_factory=dict)
     hosts_block: str | None = None
     """Text between our markers in /etc/hosts; None: no block."""

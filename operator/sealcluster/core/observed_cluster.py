@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.container_images import registry_content
+from sealcluster.core.deliveries import ImageUse, deliveries_of
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts
 from sealcluster.core.gates import GateVerdict
@@ -119,6 +120,8 @@ class ObservedCluster:
     """When its client certificate is to be renewed."""
     backups: BackupView | None = None
     """None until the store was observed, and for a cluster without one."""
+    image_use: ImageUse | None = None
+    """None until a registry has had something that the spec no longer has."""
     annotations: Mapping[str, str] = field(default_factory=dict)
     keeps_annotations: bool = True
     """See `Desired`."""
@@ -346,9 +349,18 @@ class ObservedCluster:
     def registry_tree(self) -> RegistryTree:
         """Content of the cluster's registry: that of all images, and of the versions that control planes take before, for the architectures of all
         hosts. A host whose architecture is unknown may have any."""
+        return registry_content(self._served_images)
+
+    @cached_property
+    def deliveries(self) -> Mapping[str, tuple[str, ...]]:
+        """The deliveries of which `registry_tree` consists: the paths of their links, by ID."""
+        return deliveries_of(self._served_images)
+
+    @cached_property
+    def _served_images(self) -> Mapping[str, tuple[ImageInfo, ...]]:
         found = {self.arch_of(h) for h in self.desired}
         needed = [arch for arch in self.images if arch in found or "" in found]
-        return registry_content({arch: (*self.intermediate.get(arch, ()), *self.images[arch]) for arch in needed})
+        return {arch: (*self.intermediate.get(arch, ()), *self.images[arch]) for arch in needed}
 
     @cached_property
     def unresolved_architecture(self) -> str:

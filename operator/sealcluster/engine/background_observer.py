@@ -7,12 +7,17 @@ from collections.abc import Callable, Coroutine, Iterable
 from functools import partial
 from typing import Any
 
+from sealcluster.core.view import ClusterView
+from sealcluster.engine.image_use import observe_image_use
 from sealcluster.engine.observer import Observer
+from sealcluster.phases.prune_registry import wanted_listing
 
 CLUSTER = ""
 """Stands for the new cluster's API among the names of hosts."""
 STORE = "/"
 """Stands for the S3 store."""
+IMAGE_USE = "the images in use"
+"""Stands for these. No host has such a name."""
 
 
 class BackgroundObserver:
@@ -43,6 +48,12 @@ class BackgroundObserver:
         """Start to observe the S3 store, if it is time."""
         if self._observer.backup_store.due(self._observer.desired):
             self._start(STORE, self._observer.observe_backups)
+
+    def observe_image_use(self, view: ClusterView) -> None:
+        """Start to list the container images in use, if the pruning of a registry depends on them now."""
+        circumstances = wanted_listing(view)
+        if circumstances is not None:
+            self._start(IMAGE_USE, partial(observe_image_use, self._observer, circumstances))
 
     def _start(self, name: str, observe: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Start an observation, unless one with this name is under way."""

@@ -303,6 +303,7 @@ class Engine:
         report = self._report(view, plans)
         if report.ready:
             self._polling.settled()
+            self._background.observe_image_use(view)
         self._observer.network.changing = self._polling.settling(view.monotonic)
         self._listener(report)
         if self._reported is not None:

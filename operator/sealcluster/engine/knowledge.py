@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 
 from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.builtin import FLANNEL, recipe_of
+from sealcluster.core.deliveries import ImageUse
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
@@ -68,6 +69,7 @@ class Knowledge:
     """Monotonic time at which this operator began to observe the cluster."""
     network: NetworkMonitor = field(default_factory=NetworkMonitor)
     gates: GateMonitor = field(default_factory=GateMonitor)
+    image_use: ImageUse | None = None
     api_observed: bool = False
     """True once `cluster` is the result of an observation."""
     retried_at: float | None = None
@@ -218,6 +220,7 @@ class Knowledge:
             problems=self.problems,
             hold=self.hold,
             backups=self.backup_store.found,
+            image_use=self.image_use,
             annotations=dict(self.desired.annotations),
             keeps_annotations=self.desired.keeps_annotations,
             inside=self.desired.inside,
@@ -228,8 +231,8 @@ class Knowledge:
 
 def still_observed(known: Knowledge, view: ClusterView) -> bool:
     """Return True if records, hosts and the cluster's API are as in this view, and no action waits for a retry."""
-    current = (known.state, known.cluster, known.pki, known.problems, known.images, known.damaged_copies)
-    in_view = (view.state, view.cluster, view.pki, view.problems, view.images, view.damaged_copies)
+    current = (known.state, known.cluster, known.pki, known.problems, known.images, known.damaged_copies, known.image_use)
+    in_view = (view.state, view.cluster, view.pki, view.problems, view.images, view.damaged_copies, view.image_use)
     if known.failures or current != in_view:
         return False
     if known.network_verdict() != view.network or known.gates.verdict != view.gates:

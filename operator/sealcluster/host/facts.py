@@ -129,6 +129,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         jobs=jobs,
         parts=frozenset(name for name in lines("parts") if host_records.is_digest(name)),
         moved_tags=host_records.moved_tags(lines("moved-tags")),
+        deliveries=host_records.deliveries(lines("deliveries"), lines("unneeded")),
         files=_files(lines("managed"), lines("digests"), query),
         hosts_block=host_records.hosts_block(text(raw.get("hosts", b""))),
         hosts_overridden="hosts-overridden" in raw,

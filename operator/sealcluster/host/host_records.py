@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 
+from sealcluster.core.deliveries import Delivery, Moment, images_named_by
 from sealcluster.core.facts import JobFacts, JournalEntry, Owner, Snapshot, StaticPod
 from sealcluster.core.generation import Generation
 from sealcluster.host.linux import number
@@ -17,6 +18,8 @@ LATEST = 253402300799
 """The last second of the year 9999. Later times cannot be written as a date."""
 
 _DIGEST = re.compile(r"[0-9a-f]{64}")
+_DELIVERY = re.compile(r"[a-z]+\.[-a-z0-9]*\.[.a-z0-9]+")
+_UNNEEDED = re.compile(r"(\S+) (\S+) ([0-9]{1,19}) ([0-9]{1,19})")
 _IMAGE = re.compile(r"\./([^:]+):\s*image:\s+([a-zA-Z0-9][a-zA-Z0-9._:/@-]{0,1023})")
 
 
@@ -129,6 +132,19 @@ def pod_images(lines: list[str]) -> dict[str, str]:
 def moved_tags(lines: list[str]) -> dict[str, str]:
     """Parse ``<repository>:<tag> <digest>``."""
     return {words[0]: words[1] for words in map(str.split, lines) if len(words) == 2}
+
+
+def deliveries(lines: list[str], unneeded_lines: list[str]) -> tuple[Delivery, ...]:
+    """Parse ``./<id>`` with the paths of its links in the lines after it, and ``<id> <ID of etcd> <revision> <time>``."""
+    unneeded = filter(None, map(_UNNEEDED.fullmatch, unneeded_lines))
+    moments = {found[1]: Moment(found[2], int(found[3]), int(found[4])) for found in unneeded}
+    links: dict[str, list[str]] = {}
+    name = ""
+    for line in lines:
+        if line.startswith("./"):
+            name = line.removeprefix("./")
+        links.setdefault(name, []).append(line)
+    return tuple(Delivery(name, images_named_by(paths), moments.get(name)) for name, paths in links.items() if _DELIVERY.fullmatch(name))
 
 
 def snapshots(lines: list[str]) -> tuple[Snapshot, ...]:

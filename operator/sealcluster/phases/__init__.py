@@ -33,6 +33,7 @@ from sealcluster.phases.maintenance import Maintenance
 from sealcluster.phases.move_hosts import MoveHosts
 from sealcluster.phases.node_settings import NodeSettings
 from sealcluster.phases.preflight import Preflight
+from sealcluster.phases.prune_registry import PruneFormerImages
 from sealcluster.phases.pull_container_images import PullContainerImages
 from sealcluster.phases.pull_images import PullClusterImages
 from sealcluster.phases.registries import Registries
@@ -77,6 +78,7 @@ PHASES: tuple[Phase, ...] = (
     Kubeconfig(),
     EtcdSnapshots(),
     StoreBackups(),
+    PruneFormerImages(),
     EtcdRestore(),
     Adopt(),
 )

@@ -18,6 +18,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.etcd.backups import NextBackup, next_backup, outdated_backups
 from sealcluster.rules.etcd.snapshots import has_failed_snapshot, keys_awaiting_backup, keys_awaiting_snapshot
 from sealcluster.rules.generations import keys_digest
+from sealcluster.rules.names import BACKUPS
 from sealcluster.rules.running_spec import spec_of_snapshot
 
 SAVE = ActionType("save", "store the snapshot of {subject} as a backup", Stops.NOTHING)
@@ -30,7 +31,7 @@ SHORT_COMMAND = 60.0
 class StoreBackups(Phase):
     """The phase that stores the newest snapshot as a backup, and deletes backups by number and age."""
 
-    name = "backups"
+    name = BACKUPS
     title = "storing backups"
     installs = False
     needs_referenced_configs = False

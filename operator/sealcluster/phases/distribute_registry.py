@@ -10,14 +10,13 @@ once they have all of it: until then, clients go on to the next address.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from itertools import chain
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images import VERSION, image_set
+from sealcluster.core.images import image_set
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import CommitRegistry, FetchParts, Job, PrepareRegistry, RunScript
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -373,41 +372,10 @@ def _commit_job(view: ClusterView, blobs: tuple[str, ...]) -> Job:
         blobs,
         tree.links,
         indexes=tree.indexes,
-        versions=_links_of_versions(view),
-        running=_running_versions(view),
+        deliveries=tuple(view.deliveries.items()),
+        adopted=view.state.adopted,
     )
     return Job(TREE_JOB, digest(tree.digest_source), op)
-
-
-def _links_of_versions(view: ClusterView) -> tuple[tuple[str, tuple[str, ...]], ...]:
-    """Return each Kubernetes version with the registry's links that only its rootfs image brings."""
-    by_version: dict[str, set[str]] = {}
-    of_other_images: set[str] = set()
-    for image in chain(*view.images.values(), *view.intermediate.values()):
-        links = {path for path, _ in image.registry.links}
-        if image.type != "rootfs":
-            of_other_images |= links
-        elif version := VERSION.search(image.version):
-            by_version.setdefault(version.group(), set()).update(links)
-    return tuple((version, tuple(sorted(links - of_other_images))) for version, links in sorted(by_version.items()))
-
-
-def _running_versions(view: ClusterView) -> tuple[str, ...]:
-    """Return the Kubernetes versions whose container images some host may still pull.
-
-    The result is empty while no host has joined, or the version of a joined host is unknown.
-    """
-    joined = [host for host in view.hosts.values() if view.joined(host)]
-    if not joined:
-        return ()
-    texts = [view.state.version]
-    for host in joined:
-        node = view.node(host)
-        if host.facts is None or node is None:
-            return ()
-        texts += [view.version_of(host), node.version]
-    matches = [VERSION.search(text) for text in texts]
-    return tuple(sorted({match.group() for match in matches if match}))
 
 
 def _start_script(view: ClusterView, host: HostView) -> str:

@@ -15,4 +15,14 @@ COPY_JOB = "registry-copy"
 def tree_ready(view: ClusterView, host: HostView) -> bool:
     """Return True if the registry on this host holds all container images of the cluster images."""
     is_content_known = bool(view.desired_images(host)) and not view.unresolved_architecture
-    return is_content_known and host.done(TREE_JOB, digest(view.registry_tree.digest_source))
+    return is_content_known and host.done(TREE_JOB, digest(view.registry_tree.digest_source)) and _has_current_records(view, host)
+
+
+def _has_current_records(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has the spec's deliveries on record as needed, or has no such records yet.
+
+    The deliveries can change while the content stays the same, as when an entry of `spec.images` is renamed.
+    """
+    if host.facts is None or not host.facts.deliveries:
+        return True
+    return view.deliveries.keys() <= {delivery.id for delivery in host.facts.deliveries if delivery.unneeded_since is None}

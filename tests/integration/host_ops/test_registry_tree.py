@@ -83,62 +83,6 @@ async def test_blobs_are_on_the_disk_before_they_are_believed(m1):
     assert max(named) < flushed[1]
 
 
-REPOSITORIES = "docker/registry/v2/repositories"
-
-
-def layer(repository, digest):
-    """The link that lets clients pull this blob from the repository."""
-    return f"{REPOSITORIES}/{repository}/_layers/sha256/{digest}/link", f"sha256:{digest}"
-
-
-def upgrade(m1, version, running, shared):
-    """Fills the registry with a version that has a layer of its own, and one in common with others. The application stays the same."""
-    own = blob(m1, version.encode())
-    links = (layer("kube-proxy", own), layer("kube-proxy", shared))
-    application = layer("shop", blob(m1, b"shop"))
-    blobs = (own, shared, application[1].removeprefix("sha256:"))
-    versions = ((version, tuple(path for path, _ in links)),)
-    return own, CommitRegistry(f"{ROOT}/registry", blobs, (*links, application), versions=versions, running=running)
-
-
-async def test_versions_that_no_host_runs_any_more_leave_the_registry(m1):
-    root, shared = f"{ROOT}/registry", blob(m1, b"shared")
-    own = {}
-    for version, running in (("v1.33.1", ()), ("v1.34.1", ("v1.33.1",)), ("v1.35.1", ("v1.33.1", "v1.34.1"))):
-        own[version], op = upgrade(m1, version, running, shared)
-        await done(m1, op)
-    assert await m1.port_.missing([*own.values(), shared], root) == frozenset()
-    path, text = layer("somebody/own", own["v1.33.1"])
-    link = m1.file(f"{root}/{path}")
-    link.parent.mkdir(parents=True)
-    link.write_text(text)
-    own["v1.36.1"], op = upgrade(m1, "v1.36.1", ("v1.35.1",), shared)
-    await done(m1, op)
-    assert await m1.port_.missing([*own.values(), shared], root) == {own["v1.34.1"]}, "somebody else uses a layer of v1.33.1"
-    tree = m1.file(root) / REPOSITORIES
-    assert {f.parent.name for f in (tree / "kube-proxy").rglob("link")} == {own["v1.35.1"], own["v1.36.1"], shared}
-    assert len(list((tree / "shop").rglob("link"))) == 1
-
-
-async def test_a_version_whose_image_was_built_again_leaves_completely(m1):
-    root, shared = f"{ROOT}/registry", blob(m1, b"shared")
-    first, op = upgrade(m1, "v1.33.1", (), shared)
-    await done(m1, op)
-    second = blob(m1, b"built again")
-    link = layer("kube-proxy", second)
-    await done(m1, CommitRegistry(root, (second,), (link,), versions=(("v1.33.1", (link[0],)),), running=("v1.33.1",)))
-    await done(m1, upgrade(m1, "v1.34.1", ("v1.34.1",), shared)[1])
-    assert await m1.port_.missing([first, second, shared], root) == {first, second}
-
-
-async def test_nothing_leaves_the_registry_while_a_host_is_unknown(m1):
-    shared = blob(m1, b"shared")
-    before, op = upgrade(m1, "v1.33.1", (), shared)
-    await done(m1, op)
-    await done(m1, upgrade(m1, "v1.34.1", (), shared)[1])
-    assert await m1.port_.missing([before], f"{ROOT}/registry") == frozenset()
-
-
 async def test_parts_are_offered_until_the_next_ones_are(m1):
     former, both, new = (blob(m1, content) for content in (b"1", b"2", b"3"))
     root = f"{ROOT}/registry"

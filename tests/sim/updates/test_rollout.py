@@ -196,23 +196,6 @@ def test_a_way_of_four_minors_updates_every_kubelet_on_the_way_with_one_approval
     simulate(cluster("m1", "m2", "m3", "w1", images=images()), scenario)
 
 
-def test_images_of_versions_that_no_host_runs_leave_the_registry():
-    async def scenario(sim):
-        push(sim, "v1.35.2", "v1.36.1")
-        await sim.settled()
-
-        def served():
-            tree = sim.machine("m1").registry.served()
-            return [version for version in ("v1.34.4", "v1.35.2", "v1.36.1") if tree.has_image(f"kube-proxy:{version}")]
-
-        await sim.apply(cluster("m1", "w1", images=images("v1.35.2")))
-        assert served() == ["v1.34.4", "v1.35.2"]
-        await sim.apply(cluster("m1", "w1", images=images("v1.36.1")))
-        assert served() == ["v1.35.2", "v1.36.1"]
-
-    simulate(cluster("m1", "w1", images=images()), scenario)
-
-
 def test_a_lone_host_keeps_no_copy_of_its_root_file_systems():
     async def scenario(sim):
         push(sim, "v1.35.2")

@@ -78,6 +78,13 @@ def _tree(images: tuple[str, ...], arch: str, content: dict[str, bytes]) -> Regi
     return RegistryTree(tuple(blobs), tuple(sorted(links)), tuple((blob.digest, MANIFEST_TYPES[0]) for blob in blobs))
 
 
+def tree_with_revisions(images: tuple[str, ...], arch: str, content: dict[str, bytes]) -> RegistryTree:
+    """Return these container images with the links by which they are pulled by digest. Their blobs are added to `content`."""
+    tree = _tree(images, arch, content)
+    revisions = ((f"{path.partition('/tags/')[0]}/revisions/{target.replace(':', '/')}/link", target) for path, target in tree.links)
+    return replace(tree, links=(*tree.links, *revisions))
+
+
 def with_layers(built: Built) -> Built:
     """The same image with a layer for each container image. Most scenarios do without: each blob is one more effect to crash at."""
     content, tree = dict(built.content), built.info.registry

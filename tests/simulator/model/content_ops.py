@@ -9,6 +9,7 @@ import io
 import tarfile
 from functools import lru_cache, partial
 
+from sealcluster.core.deliveries import Moment
 from sealcluster.core.ops import (
     CommitRegistry,
     ExchangeParts,
@@ -17,6 +18,7 @@ from sealcluster.core.ops import (
     KeepParts,
     OfferParts,
     PrepareRegistry,
+    PruneRegistry,
     PullImages,
     RefreshImages,
     ReplaceDamaged,
@@ -184,10 +186,10 @@ async def commit_registry(run: Execution, op: CommitRegistry) -> None:
         tree.blobs.add(digest)
     await run.spend(0.3)
     tree.indexes.update(op.indexes)
+    tree.record(dict(op.deliveries), dict(op.links))
     tree.link(dict(op.links))
-    tree.versions.update((version, set(paths)) for version, paths in op.versions)
-    if op.running:
-        tree.forget({*op.running, *dict(op.versions)})
+    for copy in filter(None, (machine.registry.served() for machine in run.model.machines.values())):
+        copy.pruned -= dict(op.links).keys()  # the images are new again, and copies get them a little later like any others
     if op.parts:
         for former in tree.repositories.get(op.parts_repository, set()) - set(op.parts):
             tree.blobs.discard(former)
@@ -224,6 +226,19 @@ async def replace_damaged(run: Execution, op: ReplaceDamaged) -> None:
         elif digest in machine.store:
             machine.damaged_blobs.discard(digest)
             machine.drop_part(digest)
+
+
+@simulates(PruneRegistry, seconds=(0.2, 6.0))
+async def prune_registry(run: Execution, op: PruneRegistry) -> None:
+    """Delete deliveries, then record since when others are unneeded."""
+    tree = run.machine.registry.trees.setdefault(op.root, Tree())
+    if tree.read_only or run.machine.files.full:
+        raise Failed(1, "pruning the registry: deleting failed")
+    await run.spend(0.5)
+    if op.doomed:
+        tree.prune(op.doomed)
+    await run.spend(0.5)
+    tree.unneeded = {name: Moment(etcd, revision, time) for name, etcd, revision, time in op.unneeded}
 
 
 @simulates(PrepareRegistry, seconds=(0.05, 0.3))

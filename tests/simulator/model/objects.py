@@ -13,6 +13,7 @@ from sealcluster.core.errors import TerminalError, TransientError, UnknownKind
 from sealcluster.core.objects import CLAIM, DEFINITION, Object, ObjectId, field_at, owner_references
 from sealcluster.render.manifests import defined_apis
 from simulator.fake_api.patches import merge
+from simulator.model.registry import pod_images
 
 if TYPE_CHECKING:
     from simulator.model.kube import ModelKube
@@ -41,7 +42,10 @@ _NAMESPACED = {
     ("apps/v1", "Deployment"): True,
     ("apps/v1", "DaemonSet"): True,
     ("apps/v1", "StatefulSet"): True,
+    ("apps/v1", "ReplicaSet"): True,
+    ("apps/v1", "ControllerRevision"): True,
     ("batch/v1", "Job"): True,
+    ("batch/v1", "CronJob"): True,
     ("storage.k8s.io/v1", "StorageClass"): False,
     ("storage.k8s.io/v1", "VolumeAttachment"): False,
     ("apiextensions.k8s.io/v1", DEFINITION): False,
@@ -183,6 +187,8 @@ class ObjectApi:
 
     def pod_error(self, workload: Object) -> str:
         """Return why the pods of a workload crash; empty if they do not."""
+        if lost := self._lost_image(workload):
+            return f"a pod cannot pull {lost}: not found"
         line = self.kube.crashing_workloads.get(workload["metadata"]["name"], "")
         return f"a pod keeps crashing (exit code 1): {line}" if line else ""
 
@@ -191,7 +197,15 @@ class ObjectApi:
         stored = self.kube.objects.get(object_id)
         if stored is None or stored.works_at > self.model.now() or object_id.name in self.kube.crashing_workloads:
             return False
+        if any(map(self._lost_image, stored.fields.values())):
+            return False
         return any(node.ready for node in self.kube.nodes.values())
+
+    def _lost_image(self, workload: Object) -> str:
+        """Return an image of a workload that a registry has deleted. Its pod may move to a host without it at any time."""
+        trees = (tree for machine in self.model.machines.values() if (tree := machine.registry.served()))
+        images = list(pod_images(workload))
+        return next((image for tree in trees for image in images if tree.has_lost(image)), "") if images else ""
 
     def _admit(self, key: ObjectId, manifest: Object) -> None:
         if key.namespace not in ("", *_FIRST_NAMESPACES) and ObjectId("v1", "Namespace", "", key.namespace) not in self.kube.objects:

@@ -97,6 +97,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         jobs=machine.jobs.facts(),
         parts=frozenset(machine.store) if machine.verified_boot == machine.boots else frozenset(),
         moved_tags={tag: digest for tree in machine.registry.trees.values() for tag, digest in tree.moved.items()},
+        deliveries=tuple(delivery for tree in machine.registry.trees.values() for delivery in tree.recorded()),
         files=files,
         hosts_block=etc_hosts.block(machine.hosts_text),
         hosts_overridden=etc_hosts.overridden(machine.hosts_text),

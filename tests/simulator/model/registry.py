@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Container, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 
 import bcrypt
+
+from sealcluster.core.deliveries import Delivery, Moment, images_named_by
 
 DEBUG_PORT = 5001
 """The registries of real images listen here too, on all addresses."""
@@ -33,8 +35,17 @@ class Tree:
     repositories: dict[str, set[str]] = field(default_factory=dict)
     """Content parts served as blobs, by repository."""
 
-    versions: dict[str, set[str]] = field(default_factory=dict)
-    """Links that came with each Kubernetes version."""
+    deliveries: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """Links of each delivery, by its ID."""
+    unneeded: dict[str, Moment] = field(default_factory=dict)
+    own: set[str] = field(default_factory=set)
+    """Links that SealCluster has made, and that nobody has pushed since."""
+    pruned: set[str] = field(default_factory=set)
+    """Links that were deleted, and not written again."""
+    deleted: dict[str, str] = field(default_factory=dict)
+    """What each link named that was ever deleted."""
+    read_only: bool = False
+    """A fault: nothing can be deleted."""
 
     indexes: dict[str, str] = field(default_factory=dict)
     """Text of each index that lists one manifest for each architecture, by digest."""
@@ -45,7 +56,7 @@ class Tree:
     def link(self, links: Mapping[str, str]) -> None:
         """Write link files. An index that only adds or drops an architecture does not move a tag."""
         for path, new in links.items():
-            old = self.links.get(path, new)
+            old = self.links.get(path) or self.deleted.get(path, new)
             related = any(a in self.indexes.get(b.removeprefix("sha256:"), "") for a, b in ((old, new), (new, old)))
             if old != new and not related:
                 name, _, tag = path.partition("/repositories/")[2].removesuffix("/current/link").rpartition("/_manifests/tags/")
@@ -69,12 +80,52 @@ class Tree:
         others = {"amd64", "arm64"} - {arch}
         return found in self.blobs and found not in {hashlib.sha256(container_image(image, other)).hexdigest() for other in others}
 
-    def forget(self, running: Container[str]) -> None:
-        """Remove what only versions needed that no machine runs."""
-        for version in [v for v in self.versions if v not in running]:
-            gone = self.versions.pop(version)
-            for path in gone.difference(*self.versions.values()):
-                self.links.pop(path, None)
+    def record(self, deliveries: Mapping[str, tuple[str, ...]], links: Collection[str]) -> None:
+        """Record deliveries before these links of theirs are written."""
+        self.deliveries |= deliveries
+        self.unneeded = {name: moment for name, moment in self.unneeded.items() if name not in deliveries}
+        self.own |= set(links) - self.links.keys() if deliveries else set()
+
+    def recorded(self) -> Iterator[Delivery]:
+        """Yield the deliveries as a host reports them."""
+        for name, links in sorted(self.deliveries.items()):
+            yield Delivery(name, images_named_by(links), self.unneeded.get(name))
+
+    def push(self, image: str) -> None:
+        """A person pushes an image of their own under this ``name:tag``."""
+        digest = hashlib.sha256(f"pushed {image}".encode()).hexdigest()
+        self.blobs.add(digest)
+        self.links[_link(image)] = f"sha256:{digest}"
+        self.own.discard(_link(image))
+
+    def prune(self, doomed: Collection[str]) -> None:
+        """Delete our own links that only these deliveries have, and the blobs that no link names any more."""
+        self.deliveries = {name: links for name, links in self.deliveries.items() if name not in doomed}
+        gone = self.own.difference(*self.deliveries.values())
+        deleted = {path: self.links.pop(path) for path in gone if path in self.links}
+        self.deleted |= deleted
+        targets = set(deleted.values())
+        self.blobs -= {target.removeprefix("sha256:") for target in targets - set(self.links.values())}
+        self.own -= gone
+        self.pruned |= gone
+
+    def has_lost(self, reference: str) -> bool:
+        """True if a pull of this reference fails because its image was deleted. The tree mirrors every registry."""
+        name, _, digest = reference.partition("@sha256:")
+        first, _, rest = name.partition("/")
+        image = rest if rest and ("." in first or ":" in first) else name
+        if digest:
+            return f"docker/registry/v2/repositories/{image.partition(':')[0]}/_manifests/revisions/sha256/{digest}/link" in self.pruned
+        return _link(image) in self.pruned
+
+
+def pod_images(found: object) -> Iterator[str]:
+    """Yield the images of the containers in a Pod, or in the template of one."""
+    for key, value in found.items() if isinstance(found, Mapping) else ():
+        if key == "containers":
+            yield from (container["image"] for container in value if "image" in container)
+        else:
+            yield from pod_images(value)
 
 
 def _link(image: str) -> str:

@@ -127,27 +127,28 @@ class CommitRegistry(Op):
     parts: tuple[str, ...] = ()
     parts_repository: str = ""
     indexes: tuple[tuple[str, str], ...] = ()
-    versions: tuple[tuple[str, tuple[str, ...]], ...] = ()
-    """By Kubernetes version: those of the links that came with it. They go with the first operation for which no host runs it any more."""
-    running: tuple[str, ...] = ()
-    """Kubernetes versions that hosts run. Empty while unknown: nothing is removed."""
+    deliveries: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    """ID and paths of the links of each delivery. They are recorded (`HostFacts.deliveries`), so that `PruneRegistry` can delete them."""
+    adopted: bool = False
+    """True if the registry may have been another tool's. What earlier releases have recorded of it then stays for ever."""
 
     def inputs(self) -> Inputs:
         links = {path: digest if digest.startswith("sha256:") else f"sha256:{digest}" for path, digest in self.links}
         for part in self.parts:
             links[f"docker/registry/v2/repositories/{self.parts_repository}/_layers/sha256/{part}/link"] = f"sha256:{part}"
+        # The files get the modification time 0, by which the host tells them from links that somebody has pushed.
         archive = tar_of({checked_path(path): digest.encode() for path, digest in links.items()}, 0o644)
         values = {"root": self.root, "blobs": self.blobs, "parts": self.parts, "indexes": tuple(digest for digest, _ in self.indexes)}
         inputs = Inputs(
             {
                 **values,
                 "offered": self.parts_repository,
-                "versions": tuple(version for version, _ in self.versions),
-                "running": self.running,
+                "deliveries": tuple(word(name) for name, _ in self.deliveries),
+                "adopted": self.adopted,
             }
         )
-        for version, paths in self.versions:
-            inputs.put(f"in/versions/{version}", "".join(f"{path}\n" for path in paths))
+        for name, paths in self.deliveries:
+            inputs.put(f"in/deliveries/{name}", "".join(f"{path}\n" for path in paths))
         for digest, text in self.indexes:
             inputs.put(f"in/indexes/{digest}", text)
         tags = "".join(f"{path} {digest}\n" for path, digest in links.items() if path.endswith("/current/link"))
@@ -181,6 +182,27 @@ class ReplaceDamaged(Op):
 
     def inputs(self) -> Inputs:
         return Inputs({"root": self.root, "digests": words(self.digests)})
+
+
+@operation(script="op_prune_registry", repeatable=True, secrets={}, unit="registry")
+@dataclass(frozen=True, slots=True)
+class PruneRegistry(Op):
+    """Delete deliveries from the docker-distribution directory `root`, and restart the registry if there are any.
+
+    What another delivery has, what somebody else has put there, and what their images refer to, stays.
+    """
+
+    root: str
+    port: int
+    """Where the registry listens."""
+    doomed: tuple[str, ...] = ()
+    """IDs of the deliveries."""
+    unneeded: tuple[tuple[str, str, int, int], ...] = ()
+    """ID and the fields of `Delivery.unneeded_since` of other deliveries. They replace what is on record."""
+
+    def inputs(self) -> Inputs:
+        lines = "".join(words(map(str, fields)) + "\n" for fields in self.unneeded)
+        return Inputs({"root": self.root, "port": self.port, "doomed": tuple(map(word, self.doomed))}).put("in/unneeded", lines)
 
 
 @operation(script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="")

@@ -139,7 +139,7 @@ def spared_snapshots(view: ClusterView, host: HostView) -> tuple[int, ...]:
     """
     assert host.facts is not None
     is_updating = view.updates.outdated or view.updates.ahead
-    if not is_updating and not _was_upgraded_recently(view):
+    if not is_updating and not was_upgraded_recently(view):
         return ()
     newest_by_version: dict[str, int] = {}
     for snapshot in host.facts.snapshots:  # the newest comes first
@@ -148,7 +148,7 @@ def spared_snapshots(view: ClusterView, host: HostView) -> tuple[int, ...]:
     return tuple(sorted(newest_by_version.values()))
 
 
-def _was_upgraded_recently(view: ClusterView) -> bool:
+def was_upgraded_recently(view: ClusterView) -> bool:
     """Return whether a control-plane host was upgraded within ROLLBACK_PERIOD."""
     for host in view.joined_control_plane:
         if host.facts is None:

@@ -1,6 +1,11 @@
-# Removes from the registry's tree what only earlier Kubernetes versions needed, so that upgrades do not fill the disk over the years.
+# Removes links and blobs from the registry's tree, and records the tags that move.
 # Only what we put there goes. Blobs stay as long as any repository names them, also those of somebody else.
 records=$S/registry
+
+# place_of <digest>: its directory in the tree.
+place_of() {
+	printf '%s' "$tree/docker/registry/v2/blobs/sha256/${1%"${1#??}"}/$1"
+}
 
 # forget: removes the links whose paths it reads. The blobs that they name are on record first, so that an interrupted removal is completed later.
 forget() {
@@ -18,31 +23,6 @@ forget_parts() {
 		digest=${part##*/}
 		[ -d "$part" ] && ! has_line "$parts" "$digest" || continue
 		echo "${part#"$tree/"}/link" | forget && rm -rf "$part" && drop_part "$digest" || return 1
-	done
-}
-
-# Pods may still need the images of an application that is no longer in the spec. So only links that came with a Kubernetes version go.
-forget_versions() {
-	[ -n "$versions" ] || return 0
-	mkdir -p "$records" || return 1
-	tar -t -f in/links.tar | grep '/link$' >in/links && touch "$records/others" && : >in/versioned || return 1
-	for version in $versions; do
-		cat "in/versions/$version" >>in/versioned && cat "in/versions/$version" >>"$records/$version" || return 1
-	done
-	{ lines_without in/versioned <in/links && cat "$records/others"; } | sort -u >in/others || return 1
-	mv in/others "$records/others" && cp "$records/others" in/needed || return 1
-	[ -n "$running" ] || return 0
-	gone=''
-	for record in "$records"/v*; do
-		if has_line "$versions
-$running" "${record##*/}"; then
-			cat "$record" >>in/needed || return 1
-		else
-			gone="$gone $record"
-		fi
-	done
-	for record in $gone; do
-		lines_without in/needed <"$record" | forget && rm -f "$record" || return 1
 	done
 }
 
@@ -74,6 +54,7 @@ record_moved_tags() {
 	while read -r link new; do
 		old=''
 		[ ! -f "$tree/$link" ] || read -r old <"$tree/$link"
+		[ -n "$old" ] || [ ! -f "$records/deleted" ] || old=$(awk -v link="$link" '$1 == link { last = $2 } END { print last }' "$records/deleted")
 		[ -n "$old" ] && [ "$old" != "$new" ] || continue
 		grep -q -s -F "$old" "$(place_of "${new#sha256:}")/data" && continue
 		grep -q -s -F "$new" "$(place_of "${old#sha256:}")/data" && continue

@@ -1,13 +1,8 @@
 # Moves blobs from the store into a docker-distribution tree, then writes the links that name them.
-# Uses: store registry
-# Inputs: root blobs parts indexes offered versions running in/links.tar in/tags in/versions in/indexes
+# Uses: store registry deliveries
+# Inputs: root blobs parts indexes offered deliveries adopted in/links.tar in/tags in/deliveries in/indexes
 tree=$R$root
 blobs_dir=$tree/docker/registry/v2/blobs/sha256
-
-# place_of <digest>: its directory in the tree.
-place_of() {
-	printf '%s' "$blobs_dir/${1%"${1#??}"}/$1"
-}
 
 # place_temporary <directory> <digest>: places the blob from this directory under a temporary name. The registry trusts a file named `data` without checking it, also after a power loss.
 place_temporary() {
@@ -42,9 +37,10 @@ for blob in $placed; do
 	dir=$(place_of "$blob")
 	[ -f "$dir/data" ] || mv "$dir/data.new" "$dir/data" || fail "placing blob $blob: mv failed"
 done
+record_deliveries || fail "recording what the registry gets: the disk may be full: $(disk_usage "$S")"
 record_moved_tags || fail "recording the tags that name other images: the disk may be full: $(disk_usage "$S")"
 tar -x -o -p -C "$tree" -f in/links.tar || fail "writing the links of $tree: tar failed"
 flush_disk
 # Remove blobs that were sent only for the tree; parts stay in the store.
 [ -z "$blobs" ] || printf '%s\n' "$blobs" | (cd "$S/store" && xargs rm -f)
-forget_parts && forget_versions && remove_unused_blobs || printf 'removing what no host needs any more failed: %s\n' "$(disk_usage "$tree")" >&2
+forget_parts && remove_unused_blobs || printf 'removing what no host needs any more failed: %s\n' "$(disk_usage "$tree")" >&2

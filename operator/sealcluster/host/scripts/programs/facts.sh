@@ -136,6 +136,15 @@ if [ -r "$S/store/.boot" ] && read -r line <"$S/store/.boot" && [ "$line" = "$bo
 fi
 section moved-tags
 [ -r "$S/registry/moved" ] && cat "$S/registry/moved"
+if [ -d "$S/registry/deliveries" ]; then
+	# Half a list would make a delivery look unused, so it is printed whole or not at all.
+	section deliveries
+	listed=$(cd "$S/registry/deliveries" && awk 'FNR == 1 { print FILENAME }
+		/\/(current|revisions\/sha256\/[^\/]*)\/link$/ { sub(/^docker\/registry\/v2\/repositories\//, ""); print }' ./* 2>/dev/null) &&
+		printf '%s\n' "$listed"
+	section unneeded
+	cat "$S/registry/unneeded" 2>/dev/null
+fi
 section managed
 [ -r "$S/managed" ] && cat "$S/managed"
 section digests
