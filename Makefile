@@ -137,6 +137,7 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 70000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 80000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 90000)) --runs $(RUNS) --jobs $(JOBS) --day-two
+	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 100000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 110000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200

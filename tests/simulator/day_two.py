@@ -35,7 +35,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
-from simulator import add_ons, clock, entry_edits, logins, outages, specs
+from simulator import add_ons, clock, entry_edits, former_images, logins, outages, specs
 from simulator.day_two_checks import Checks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
@@ -78,6 +78,8 @@ FIRST_WITH_UPGRADE_CHECKS = 80000
 """From this seed on, an upgrade meets a feature gate that it drops, and a host with pods and volumes is lost."""
 FIRST_WITH_MOVED_ENTRIES = 90000
 """From this seed on, the entries of add-ons with data are renamed, reordered, moved and removed, between the common operations."""
+FIRST_WITH_FORMER_IMAGES = 100000
+"""From this seed on, container images leave the spec while people use them, and snapshots replace each other, between the common operations."""
 SEEDS_WITH_OUTAGES = range(110000, 120000)
 """In these seeds, sources and Secrets vanish, stores are emptied and copies are damaged, between the other operations."""
 SEEDS_WITH_LOGINS = range(60000, 70000)
@@ -97,6 +99,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     rng = random.Random(f"day-two/{seed}")
     if seed in SEEDS_WITH_OUTAGES:
         return _drawn_with_outages(rng)
+    if seed >= FIRST_WITH_FORMER_IMAGES:
+        return _drawn_with_former_images(rng)
     if seed >= FIRST_WITH_MOVED_ENTRIES:
         return _drawn_with_entries(rng)
     if seed >= FIRST_WITH_EVERYTHING:
@@ -131,6 +135,13 @@ def _drawn_with_entries(rng: random.Random) -> tuple[tuple[int, int], list[str]]
     names = [*rng.choices(tuple(OPERATIONS | EDITS), k=2), *["entry"] * rng.randrange(4, 9)]
     rng.shuffle(names)
     return rng.choice(((1, 0), (1, 0), (1, 1), (3, 0))), ["entries", *names]
+
+
+def _drawn_with_former_images(rng: random.Random) -> tuple[tuple[int, int], list[str]]:
+    """Return a size, and changes of container images and their users with some other operations in between."""
+    names = [*rng.choices(tuple(OPERATIONS | EDITS), k=2), *rng.choices(tuple(FORMER_IMAGES), weights=(3, 2, 1, 3), k=rng.randrange(4, 8))]
+    rng.shuffle(names)
+    return rng.choice(((1, 0), (1, 0), (1, 1), (3, 0))), ["packed-images", "image-user", "packed-images", *names, "newer-snapshots"]
 
 
 def _drawn_with_outages(rng: random.Random) -> tuple[tuple[int, int], list[str]]:
@@ -175,7 +186,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             for name in names:
                 sim.model.note(f"OPERATION {name}")
                 known = OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ENTRIES | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS
-                known |= OUTAGES | AROUND_OUTAGES
+                known |= FORMER_IMAGES | OUTAGES | AROUND_OUTAGES
                 await known[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
                 administrator.remember()
@@ -631,6 +642,37 @@ class Administrator:
             volumes.add_local_volume(add_ons.api(self._sim), host["name"], f"data-{host['name']}", pod=f"db-{host['name']}")
         await self.wait(20)
 
+    async def change_packed_images(self) -> None:
+        """Install another version of an add-on with container images of its own, or delete its entry. Hosts keep one snapshot."""
+        before = [entry for entry in self._spec["images"] if entry["name"] == former_images.NAME]
+        if not before:
+            former_images.push(self._sim)
+        choices = [[entry] for entry in map(former_images.entry, former_images.VERSIONS) if entry["ref"] not in str(before)]
+        after = [] if before and self._rng.random() < 0.15 else self._rng.choice(choices)
+        self._spec["images"] = [entry for entry in self._spec["images"] if entry not in before] + after
+        self._spec["etcd"]["snapshots"]["keep"] = 1
+        self._apply()
+
+    async def use_image(self) -> None:
+        """Somebody makes an object with an image of that add-on, if the spec has it now."""
+        kind = self._rng.choice(("Pod", "Deployment", "CronJob", "ReplicaSet", "ControllerRevision"))
+        registry = self._rng.choice(("", "sealos.hub:5000/", "quay.io/"))
+        versions = [entry["ref"].rpartition(":")[2] for entry in self._spec["images"] if entry["name"] == former_images.NAME]
+        if versions and await self.wait(240, until=lambda report: report.ready):
+            image = registry + former_images.database_image(versions[0])
+            add_ons.api(self._sim).apply(former_images.workload(kind, f"user-{self._new_value()}", image))
+
+    async def stop_using_images(self) -> None:
+        """Somebody deletes these objects."""
+        api = add_ons.api(self._sim)
+        for key in [key for key in api.kube.objects if key.name.startswith("user-")]:
+            api.delete(key)
+
+    async def replace_snapshots(self) -> None:
+        """Ask for snapshots, and wait for as long as it takes to notice that older ones are gone."""
+        self._apply({SNAPSHOT_ANNOTATION: self._new_value()})
+        await self.wait(240)
+
     def _set_issuer(self, issuer: str) -> None:
         if self._spec.get("images"):  # validation refuses the file without images
             self._issuer, self._spec["apiServer"] = issuer, logins.API_SERVER
@@ -746,6 +788,12 @@ ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
 ENTRIES: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "entries": Administrator.install_databases,
     "entry": Administrator.edit_entry,
+}
+FORMER_IMAGES: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "packed-images": Administrator.change_packed_images,
+    "image-user": Administrator.use_image,
+    "no-image-users": Administrator.stop_using_images,
+    "newer-snapshots": Administrator.replace_snapshots,
 }
 STORAGE: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "storage": Administrator.install_storage,

@@ -5,6 +5,7 @@ import pytest
 from sealcluster.core import requests
 from sealcluster.engine.records_guard import RecordsGuard
 from sealcluster.phases import etcd_restore
+from sealcluster.rules import prune_registry
 from simulator import day_two
 
 
@@ -58,6 +59,12 @@ def test_logins_follow_the_spec_between_other_operations(seed):
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("seed", [100002, 100009, 100012])
+def test_no_needed_image_leaves_the_registry_between_other_operations(seed):
+    assert day_two.run(seed)[0].problems == []
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", [110001, 110002, 110003])
 def test_work_goes_on_while_sources_and_secrets_vanish(seed):
     assert day_two.run(seed)[0].problems == []
@@ -78,8 +85,14 @@ def _only_the_latest(state, annotation, value):
         ((requests, "is_served", _only_the_latest), 966, "plan etcd-restore: prepare the restore"),
         ((RecordsGuard, "review", _no_review), 180, "the kubelet on w1 refuses the API server on m1"),
         ((etcd_restore, "pending_after_restore", lambda _view: ()), 90, "Ready although hosts would join with v1.34.4"),
+        ((prune_registry, "short_name", str), 100001, "m1 has deleted quay.io/acme/database:v3, which the cluster needs"),
     ],
-    ids=["only the latest request is remembered", "old records win", "a restore leaves kubeadm's configuration old"],
+    ids=[
+        "only the latest request is remembered",
+        "old records win",
+        "a restore leaves kubeadm's configuration old",
+        "an image has only one name",
+    ],
 )
 def test_a_defect_is_noticed(monkeypatch, defect, seed, violation):
     assert day_two.run(seed)[0].problems == []
