@@ -3,7 +3,7 @@
 Both start with local images: the script with unpacked images on its disk, the operator with images in its content store. A first pull
 into an empty store is not part of the comparison. The scenario `upgrade` compares upgrades of finished clusters. Compare only ratios within one
 run, because shared computers give noisy results. Who goes first changes from run to run: the second one finds warm memory.
-The scenario `line` measures the command line behind a thin and a long line, and `readme` the command of the README.
+The scenario `line` measures the command line behind a thin and a long line, `readme` the command of the README, and `start` a new operator.
 """
 
 import argparse
@@ -22,6 +22,7 @@ from typing import Any
 
 import bench_line
 import bench_readme
+import bench_start
 import yaml
 
 from sealab import baseline, paths, plane
@@ -35,7 +36,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 OLDER, VERSION = PREVIOUS, KUBERNETES
 IMAGES = (f"kubernetes:{VERSION}", "lab-cni:v1", "hello:v1")
 SCENARIOS = {"1": (1, 0), "1+2": (1, 2), "3+2": (3, 2), "upgrade 3+2": (3, 2)}
-COMMAND_LINE_SCENARIOS = {"line": bench_line, "readme": bench_readme}
+OWN_MODULES = {"line": bench_line, "readme": bench_readme, "start": bench_start}
 STORE = paths.CACHE / "bench" / "store"
 LIMIT = 1800.0
 CLOCK_TICK = os.sysconf("SC_CLK_TCK")
@@ -304,7 +305,7 @@ def _used(pid: int) -> dict[str, float]:
 
 def main() -> int:
     """Runs the scenarios and prints a table, or JSON with -o json."""
-    known = [*SCENARIOS, *COMMAND_LINE_SCENARIOS]
+    known = [*SCENARIOS, *OWN_MODULES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("scenarios", nargs="*", default=known)
     parser.add_argument("--runs", type=int, default=3, help="runs of each scenario; the table shows medians")
@@ -314,7 +315,7 @@ def main() -> int:
     if unknown := set(options.scenarios) - set(known):
         parser.error(f"there is no scenario {min(unknown)!r}; choose from {known}")
     rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios if scenario in SCENARIOS]
-    chosen = {name: module for name, module in COMMAND_LINE_SCENARIOS.items() if name in options.scenarios}
+    chosen = {name: module for name, module in OWN_MODULES.items() if name in options.scenarios}
     figures = {name: module.measure(options.runs, timeline=options.timeline) for name, module in chosen.items()}
     if options.output == "json":
         print(json.dumps([*rows, *({"scenario": name, **figures[name]} for name in chosen)], indent=1))

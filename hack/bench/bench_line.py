@@ -52,7 +52,7 @@ class Creation:
 def measure(runs: int, *, timeline: bool) -> dict[str, float]:
     """Returns the median of each figure, and prints each run to stderr. With `timeline`, the commands' output goes there too."""
     results = []
-    with _baseline() as baseline, tempfile.TemporaryDirectory(dir=paths.CACHE) as states:
+    with source_of(BASELINE) as baseline, tempfile.TemporaryDirectory(dir=paths.CACHE) as states:
         sources = {"baseline": baseline, "product": ROOT / "operator"}
         for number in range(runs):
             order = CREATIONS[::-1] if number % 2 else CREATIONS
@@ -84,10 +84,10 @@ def _figures(made: dict[tuple[str, str], Creation]) -> dict[str, float]:
 
 
 @contextmanager
-def _baseline() -> Iterator[Path]:
-    """Yields the source folder of the baseline."""
+def source_of(commit: str) -> Iterator[Path]:
+    """Yields the source folder of a commit."""
     with tempfile.TemporaryDirectory() as folder:
-        archive = subprocess.run(["git", "-C", ROOT, "archive", BASELINE, "operator"], check=True, stdout=subprocess.PIPE).stdout
+        archive = subprocess.run(["git", "-C", ROOT, "archive", commit, "operator"], check=True, stdout=subprocess.PIPE).stdout
         subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
         yield Path(folder) / "operator"
 

@@ -20,21 +20,52 @@ from sealab.versions import KUBERNETES, PREVIOUS
 KEPT_LAB = "life"
 CONTROL_PLANE = "m1"
 WORKERS = ("m2", "m3")
-MACHINES = tuple(MachineSpec(name, disk_gib=12) for name in (CONTROL_PLANE, *WORKERS))
+SPARES = ("m4", "m5", "m6", "m7")
+"""Machines that join in one stage."""
+MACHINES = tuple(MachineSpec(name, disk_gib=12) for name in (CONTROL_PLANE, *WORKERS, *SPARES))
 SOURCES = (f"kubernetes:{KUBERNETES}", f"kubernetes:{PREVIOUS}", FLANNEL, *STANDARD, "sealcluster", cloudnative_pg.NAME)
 
 
 class Life(SelfManaged):
     """A self-managed cluster whose user keeps its manifest in a file."""
 
-    def __init__(self, site: Site, mirror_url: str) -> None:
+    def __init__(self, site: Site) -> None:
         self.machines = site.lab.machines
         super().__init__(site, own_wheel.install(site.folder / "user"), {CONTROL_PLANE: self.machines[CONTROL_PLANE]})
-        self.mirror_url = mirror_url
+        self._mirror = mirror.serve(site.lab.name, site.lab.bridge_address, SOURCES)
+        self.mirror_url = self._mirror.url
+        self.source = self.mirror_url
+        """What commands get with --mirror."""
         self.notes = site.folder / "notes"
         """Files about the present cluster. A reset deletes them."""
         self.manifest = self.notes / "cluster.yaml"
         self.ledger = self.notes / "rows"
+
+    def close(self) -> None:
+        """Stops the mirror."""
+        self._mirror.stop()
+
+    @contextmanager
+    def mirror_off(self) -> Iterator[None]:
+        """Stops the mirror while the context lasts."""
+        self._mirror.stop()
+        try:
+            yield
+        finally:
+            self._mirror = mirror.serve(self.site.lab.name, self.site.lab.bridge_address, SOURCES)
+
+    @contextmanager
+    def only_bundle(self, *words: str) -> Iterator[None]:
+        """Writes a bundle of these images as if on another computer. While the context lasts, commands have only that, and the mirror is off."""
+        elsewhere, file = self.site.folder / "elsewhere", self.site.folder / "bundle.tar"
+        self.command("image", "bundle", *words, "--file", str(file), "--mirror", self.mirror_url, "--state", str(elsewhere))
+        self.source = str(file)
+        try:
+            with self.mirror_off():
+                yield
+        finally:
+            self.source = self.mirror_url
+            file.unlink()
 
     def documents(self) -> list[dict[str, Any]]:
         """Returns the documents of the manifest. The first one is the SealCluster."""
@@ -43,7 +74,7 @@ class Life(SelfManaged):
     def apply(self, documents: list[dict[str, Any]]) -> str:
         """Writes the manifest and applies it. Returns the progress that the command has shown."""
         self.manifest.write_text(yaml.safe_dump_all(documents, sort_keys=False))
-        return self.command("apply", "-f", str(self.manifest), "--key", str(self.site.key), "--mirror", self.mirror_url).stderr
+        return self.command("apply", "-f", str(self.manifest), "--key", str(self.site.key), "--mirror", self.source).stderr
 
     def edit(self, *entries: dict[str, Any], without: str = "", **fields: Any) -> str:
         """Adds or replaces entries of spec.images, deletes the entry `without`, sets fields of the spec, and applies the manifest."""
@@ -82,6 +113,6 @@ def life_in(lab: Lab) -> Iterator[Life]:
     with ExitStack() as servers:
         images = registry.serve(lab.name, lab.bridge_address, ())
         servers.callback(images.stop)
-        sources = mirror.serve(lab.name, lab.bridge_address, SOURCES)
-        servers.callback(sources.stop)
-        yield Life(Site(lab, images, folder), sources.url)
+        life = Life(Site(lab, images, folder))
+        servers.callback(life.close)
+        yield life

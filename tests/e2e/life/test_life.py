@@ -62,6 +62,11 @@ def life(shared_life, failures_of_other_files, request):
 # --- what the user does ------------------------------------------------------------------------------------------------
 
 
+def operator_entry(mirror):
+    values = {"selfManaged": {"enabled": True}, "operator": {"mirror": [mirror]}}
+    return {"name": "sealcluster", "ref": f"sealcluster:v{version('sealcluster')}", "values": values}
+
+
 def create(life):
     life.notes.mkdir(exist_ok=True)
     (life.notes / BARE_MACHINES).write_text(json.dumps(pictures(life)))
@@ -73,14 +78,14 @@ def create(life):
         "data": {"logins": yaml.safe_dump(AUTHENTICATION)},
     }
     refs = {"kubernetes": f"kubernetes:{PREVIOUS}", "flannel": FLANNEL, **STANDARD}
-    values = {"selfManaged": {"enabled": True}, "operator": {"mirror": [life.mirror_url]}}
-    operator = {"name": "sealcluster", "ref": f"sealcluster:v{version('sealcluster')}", "values": values}
     document = life.site.document([CONTROL_PLANE], WORKERS, name=OWN[0], images=(), apiServer=api_server, deletionPolicy="Retain")
-    document["spec"]["images"] = [*({"name": name, "ref": ref} for name, ref in refs.items()), operator]
-    assert HANDED_OVER in life.apply([document, logins])
+    document["spec"]["images"] = [*({"name": name, "ref": ref} for name, ref in refs.items()), operator_entry("none")]
+    with life.only_bundle(refs["kubernetes"], "--with", "standard,sealcluster"):
+        assert HANDED_OVER in life.apply([document, logins])
 
 
 def install_database(life):
+    life.edit(operator_entry(life.mirror_url))
     life.edit(OPERATOR_ENTRY, DATABASE_ENTRY)
     # The command waits for the database only if that reports a condition within seconds, which a busy computer may prevent.
     wait_for("the database and its add-on to be ready", lambda: database_is_ready(life) and life.add_ons()[DB] == "Ready", 600, every=2)
@@ -105,6 +110,24 @@ def restore_database(life):
     assert life.client().lost() == set()
     life.edit(DATABASE_ENTRY)
     (life.notes / SNAPSHOT).unlink()
+
+
+def hosts_with(life, control_plane=(), workers=()):
+    """Returns spec.hosts with these spare machines."""
+    return life.site.document([CONTROL_PLANE, *control_plane], [*WORKERS, *workers])["spec"]["hosts"]
+
+
+def replace_operator(life):
+    """Deletes the operator's pods, and with them their stores. Returns once a new one has answered a request."""
+    life.cluster.kubectl("delete", "pods", "-n", OWN[1], "-l", "app.kubernetes.io/name=sealcluster", timeout=180)
+    assert HANDED_OVER in life.command("retry").stderr
+
+
+def delete_chart_deployment(life):
+    """Deletes the Deployment of CloudNativePG's operator, and returns a function that tells whether it is back."""
+    namespace = OPERATOR_ENTRY["chart"]["namespace"]
+    life.cluster.kubectl("delete", "deployments", "--all", "-n", namespace)
+    return lambda: bool(life.cluster.get("deployments", "-n", namespace)["items"])
 
 
 def reset(life):
@@ -140,6 +163,12 @@ def need_database_before_the_upgrade(life):
     need_database(life)
 
 
+def need_database_without_spares(life):
+    need_database(life)
+    if life.documents()[0]["spec"]["hosts"] != hosts_with(life):
+        life.edit(hosts=hosts_with(life))
+
+
 def need_removed_database(life):
     if not (life.notes / SNAPSHOT).exists():
         need_database(life)
@@ -173,6 +202,18 @@ def waits_for_the_gate(life):
     return "waiting for spec.rollout.gates" in json.dumps(life.seal(*OWN).get("status"))
 
 
+def kept_files(life, image):
+    """Returns the paths of the description and the parts that hosts keep of an image."""
+    state = json.loads((life.site.folder / "state" / OWN[0] / "state.json").read_text())
+    (description,) = state["images"][image]["descriptions"].values()
+    listed = life.machines[CONTROL_PLANE].exec(f"cat /var/lib/sealcluster/kept/{description}").stdout.decode().split()
+    return [f"/var/lib/sealcluster/store/{digest}" for digest in listed]
+
+
+def is_intact(machine, path):
+    return machine.exec(f"sha256sum {path} || true").stdout.decode().startswith(path.rpartition("/")[2])
+
+
 def bound_volumes(life):
     """Returns the volume of each of the database's claims, unless the claim is being deleted."""
     claims = life.cluster.get("persistentvolumeclaims", "-n", DB)["items"]
@@ -188,10 +229,10 @@ def rows_on_disk(machine):
 # --- the stages --------------------------------------------------------------------------------------------------------
 
 
-def test_create_joins_workers_while_anonymous_requests_are_restricted(life):
+def test_create_from_a_bundle_joins_workers_while_anonymous_requests_are_restricted(life):
     need_bare_machines(life)
     create(life)
-    assert life.cluster.ready_nodes() == set(life.machines)
+    assert life.cluster.ready_nodes() == {CONTROL_PLANE, *WORKERS}
     assert life.add_ons() == dict.fromkeys([*STANDARD, "sealcluster"], "Ready")
     assert anonymous_answer(life, "/readyz") == 200
     assert anonymous_answer(life, "/api/v1/namespaces/kube-public/configmaps/cluster-info") == 401
@@ -204,11 +245,11 @@ def test_write_puts_rows_into_a_database_on_both_workers(life):
     assert life.client().lost() == set()
 
 
-def test_upgrade_with_the_documented_gate_loses_no_confirmed_row(life):
+def test_upgrade_from_a_bundle_with_the_documented_gate_loses_no_confirmed_row(life):
     need_database_before_the_upgrade(life)
     client = life.client()
     newer = {"name": "kubernetes", "ref": f"kubernetes:{KUBERNETES}"}
-    with client.writing() as outcomes, ThreadPoolExecutor(1) as pool:
+    with life.only_bundle(newer["ref"], "--network", "none"), client.writing() as outcomes, ThreadPoolExecutor(1) as pool:
         upgrade = pool.submit(life.edit, newer, rollout={"gates": [documented_gate()]})
         wait_for("the gate to hold a drain", lambda: upgrade.done() or waits_for_the_gate(life), 3000, every=10)
         held = not upgrade.done()
@@ -240,6 +281,33 @@ def test_restore_brings_the_database_back_with_all_rows(life):
     wait_for("a new row to be confirmed", client.write, 300, every=2)
     wait_for("all add-ons to be Ready", lambda: set(life.add_ons().values()) == {"Ready"}, 600, every=5)
     assert bound_volumes(life) == before
+
+
+def test_offline_a_new_operator_and_a_second_computer_need_no_source(life):
+    need_database_without_spares(life)
+    first = life.machines[CONTROL_PLANE]
+    with life.mirror_off():
+        replace_operator(life)
+        life.edit(hosts=hosts_with(life, ["m4"], ["m5"]))
+        assert life.cluster.ready_nodes() == {CONTROL_PLANE, *WORKERS, "m4", "m5"}
+
+        damaged = kept_files(life, OPERATOR_ENTRY["name"])[-1]
+        first.exec(f"echo damaged >>{damaged}")
+        replace_operator(life)
+        wait_for("the chart's Deployment to come back", delete_chart_deployment(life), 600, every=2)
+        wait_for("the damaged copy to be replaced", lambda: is_intact(first, damaged), 300, every=2)
+        life.wait(*OWN)
+        assert f"{CONTROL_PLANE} has returned a damaged copy of part" in str(life.seal(*OWN)["status"]["warnings"])
+
+        shutil.rmtree(life.site.folder / "state")
+        flags = ["--key", str(life.site.key), "--mirror", life.mirror_url, "--yes"]
+        life.command("recover", "--from-host", first.address, "-f", str(life.manifest), *flags)
+        life.command("take-back", OWN[0])
+        is_back = delete_chart_deployment(life)
+        assert HANDED_OVER in life.edit(hosts=hosts_with(life, ["m4", "m6"], ["m5", "m7"]))
+        assert is_back()
+        assert life.cluster.ready_nodes() == set(life.machines)
+    assert life.client().lost() == set()
 
 
 def test_reset_leaves_nothing_but_the_data(life):

@@ -1,0 +1,110 @@
+"""The scenario `start` of `make bench`: how soon a new operator with an empty store acts, beside the last release.
+
+One machine has the images of the README's command. While no operator runs, an add-on's Deployment is deleted. The clock runs
+from the start of the operator's process until the Deployment is back.
+"""
+
+import json
+import shutil
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from bench_line import ROOT, source_of
+
+from labkit.add_ons import STANDARD, pretend_queue
+from labkit.built_in import mirror_of
+from labkit.cluster import Cluster
+from labkit.operator_process import Operator
+from labkit.product import Managed, Site, wait_for
+from sealab import paths, plane
+from sealab.machines import Lab, MachineSpec, take_down
+from sealab.mirror import FLANNEL, Mirror
+from sealab.registry import serve
+from sealab.versions import KUBERNETES
+
+LAB = "bench-start"
+BASELINE = "576c959d"
+DEPLOYMENT = ("deployment", "metrics-server", "-n", "kube-system")
+HAS_COPY = "cd /var/lib/sealcluster/store && cat ../kept/* | xargs ls && ls ../kept/*"
+FIGURES = (
+    ("seconds of the last release", "baseline_s"),
+    ("seconds", "product_s"),
+    ("against the last release (target: 0.33)", "ratio"),
+    ("requests of the last release to the mirror", "baseline_requests"),
+    ("requests to the mirror (target: 0)", "product_requests"),
+    ("MiB read from hosts (target: 20)", "product_mib"),
+)
+
+
+def measure(runs: int, *, timeline: bool) -> dict[str, float]:
+    """Returns the median of each figure, and prints each run to stderr. With `timeline`, the operators' logs go there too."""
+    results = []
+    with (
+        mirror_of(KUBERNETES, add_ons=list(STANDARD)) as mirror,
+        source_of(BASELINE) as baseline,
+        tempfile.TemporaryDirectory(dir=paths.CACHE) as folder,
+    ):
+        operator = None
+        try:
+            lab, management = Lab.up(LAB, [MachineSpec("m1")]), plane.Plane.up(LAB)
+            operator = Operator(management, Path(folder), SEALCLUSTER_MIRROR=mirror.url)
+            managed = Managed(management, Site(lab, serve(LAB, lab.bridge_address, ()), Path(folder)), operator)
+            cluster = _create(managed)
+            for _ in range(runs):
+                result: dict[str, float] = {}
+                for name, source in (("product", ROOT / "operator"), ("baseline", baseline)):
+                    result |= {f"{name}_{key}": value for key, value in _start(managed, cluster, mirror, source).items()}
+                results.append(result | {"ratio": result["product_s"] / result["baseline_s"]})
+                print(json.dumps({"scenario": "start", **{key: round(value, 2) for key, value in results[-1].items()}}), file=sys.stderr)
+        finally:
+            if operator is not None:
+                operator.kill()
+                if timeline:
+                    print(operator.log.read_text(errors="replace"), file=sys.stderr)
+            plane.down(LAB)
+            take_down(LAB)
+    return {key: statistics.median(result[key] for result in results) for key in results[0]}
+
+
+def lines(figures: dict[str, float]) -> Iterator[str]:
+    """Yields one line for each figure."""
+    for title, key in FIGURES:
+        yield f"a new operator's first action, {title + ':':44}{figures[key]:7.2f}"
+
+
+def _create(managed: Managed) -> Cluster:
+    """Lets the operator of the work tree create the cluster."""
+    pretend_queue(managed.site.lab.machines.values())
+    managed.plane.install(ROOT / "crds", "/apis/sealcluster.io/v1alpha1/sealclusters")
+    managed.kubectl("create", "secret", "generic", "lab-ssh", f"--from-file=ssh-privatekey={managed.site.key}")
+    managed.operator.start()
+    document = managed.site.document(["m1"], images=())
+    refs = {"kubernetes": f"kubernetes:{KUBERNETES}", "flannel": FLANNEL, **STANDARD}
+    document["spec"]["images"] = [{"name": name, "ref": ref} for name, ref in refs.items()]
+    managed.apply(document)
+    managed.ready()
+    machine = managed.site.lab.machines["m1"]
+    wait_for("the host's copy", lambda: machine.exec(HAS_COPY, check=False).returncode == 0, 600)
+    return managed.cluster()
+
+
+def _start(managed: Managed, cluster: Cluster, mirror: Mirror, source: Path) -> dict[str, float]:
+    """Replaces the operator by that of this source, and returns what its first repair has taken."""
+    operator = managed.operator
+    operator.kill()
+    store = Path(operator.settings["SEALCLUSTER_STORE"])
+    shutil.rmtree(store)
+    cluster.kubectl("delete", *DEPLOYMENT)
+    operator.settings["PYTHONPATH"] = str(source)
+    asked, began = len(mirror.requests()), time.monotonic()
+    operator.start()
+    cluster.kubectl("wait", "--for=create", *DEPLOYMENT, "--timeout=600s", timeout=610)
+    figures = {"s": time.monotonic() - began, "requests": len(mirror.requests()) - asked}
+    figures["mib"] = sum(file.stat().st_size for file in (store / "blobs").iterdir()) / (1 << 20)
+    wait_for("the add-on to work", lambda: cluster.get(*DEPLOYMENT)["status"].get("readyReplicas"), 600, every=2)
+    managed.ready()
+    return figures
