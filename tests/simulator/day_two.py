@@ -104,23 +104,7 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     if seed >= FIRST_WITH_MOVED_ENTRIES:
         return _drawn_with_entries(rng)
     if seed >= FIRST_WITH_EVERYTHING:
-        size = rng.choice(((1, 0), (1, 1), (1, 1), (1, 1), (3, 0), (3, 0), (3, 1)))
-        origin = rng.choice(([], [], [], ["built-in"], ["adopt"]))
-        names = rng.choices(tuple(OPERATIONS | MOVES | SPACE | EDITS), k=rng.randrange(3, 6))
-        if origin == ["adopt"] and rng.random() < 0.7:
-            names.insert(rng.randrange(len(names)), "convert")
-        if seed >= FIRST_WITH_POD_NETWORK and origin != ["adopt"]:
-            names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
-        if seed >= FIRST_WITH_ADD_ONS and origin != ["adopt"]:
-            names = _with_add_ons(rng, names)
-        if seed >= FIRST_WITH_STORAGE and origin != ["adopt"]:
-            size, names = rng.choice(((1, 2), (1, 2), (1, 3), (3, 1))), _with_storage(rng, names)
-        for name in UPGRADE_CHECKS if seed >= FIRST_WITH_UPGRADE_CHECKS and origin != ["adopt"] else ():
-            names.insert(rng.randrange(len(names) + 1), name)
-        if seed in SEEDS_WITH_LOGINS:
-            for name in rng.choices(tuple(LOGINS), weights=(3, 2, 1), k=rng.randrange(2, 4)):
-                names.insert(rng.randrange(len(names) + 1), name)
-        return size, [*origin, *names]
+        return _drawn_with_everything(seed, rng)
     size = rng.choice(((1, 0), (1, 1), (1, 1), (3, 0), (3, 1)))
     names = rng.choices(tuple(OPERATIONS), k=rng.randrange(3, 7))
     if seed % 3 == 0 and seed >= FIRST_WITH_MOVES:
@@ -128,6 +112,27 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     if seed % 4 == 1 and seed >= FIRST_WITH_FULL_ETCD:
         names.insert(rng.randrange(len(names) + 1), "full-etcd")
     return size, names
+
+
+def _drawn_with_everything(seed: int, rng: random.Random) -> tuple[tuple[int, int], list[str]]:
+    """Return a size, the cluster's origin, and operations of every kind that the seed's range has."""
+    size = rng.choice(((1, 0), (1, 1), (1, 1), (1, 1), (3, 0), (3, 0), (3, 1)))
+    origin = rng.choice(([], [], [], ["built-in"], ["adopt"]))
+    names = rng.choices(tuple(OPERATIONS | MOVES | SPACE | EDITS), k=rng.randrange(3, 6))
+    if origin == ["adopt"] and rng.random() < 0.7:
+        names.insert(rng.randrange(len(names)), "convert")
+    if seed >= FIRST_WITH_POD_NETWORK and origin != ["adopt"]:
+        names.insert(rng.randrange(len(names) + 1), rng.choice(tuple(NETWORK)))
+    if seed >= FIRST_WITH_ADD_ONS and origin != ["adopt"]:
+        names = _with_add_ons(rng, names)
+    if seed >= FIRST_WITH_STORAGE and origin != ["adopt"]:
+        size, names = rng.choice(((1, 2), (1, 2), (1, 3), (3, 1))), _with_storage(rng, names)
+    for name in UPGRADE_CHECKS if seed >= FIRST_WITH_UPGRADE_CHECKS and origin != ["adopt"] else ():
+        names.insert(rng.randrange(len(names) + 1), name)
+    if seed in SEEDS_WITH_LOGINS:
+        for name in rng.choices(tuple(LOGINS), weights=(3, 2, 1), k=rng.randrange(2, 4)):
+            names.insert(rng.randrange(len(names) + 1), name)
+    return size, [*origin, *names]
 
 
 def _drawn_with_entries(rng: random.Random) -> tuple[tuple[int, int], list[str]]:
