@@ -136,7 +136,9 @@ def request_again(image: ImageInfo) -> Request:
 
 def is_known_application(state: StateRecord, entry: ClusterImage) -> bool:
     """Return True if the entry is known to be an application without its image, so that it puts nothing into a host's root file system."""
-    return is_chart(entry.ref) or bool(add_on_name(entry.ref)) or entry.name in state.guests
+    record = state.images.get(entry.name)
+    was_application = entry.name in state.guests or (record is not None and record.application)
+    return was_application or is_chart(entry.ref) or bool(add_on_name(entry.ref))
 
 
 def settings_of(entry: ClusterImage) -> str:
@@ -150,8 +152,9 @@ def recorded(record: ImageRecord | None, image: ImageInfo, arch: str, scan: str 
     if record is None or (record.ref, record.recipe, record.scan) != (image.ref, recipe, scan):
         record = ImageRecord(image.ref, recipe=recipe, scan=scan)
     inputs = {arch: {item.source: item.digest for item in inputs_of(image)}} if recipe or scan else {}
-    descriptions = {**record.descriptions, arch: description} if description else record.descriptions
-    return replace(record, digests={**record.digests, arch: image.digest}, inputs={**record.inputs, **inputs}, descriptions=descriptions)
+    if description:
+        record = replace(record, descriptions={**record.descriptions, arch: description}, application=image.type == "application")
+    return replace(record, digests={**record.digests, arch: image.digest}, inputs={**record.inputs, **inputs})
 
 
 def _record_for(state: StateRecord, image: ClusterImage, arch: str) -> ImageRecord | None:

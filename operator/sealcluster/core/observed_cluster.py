@@ -84,8 +84,8 @@ class ObservedCluster:
     next stage."""
     intermediate: Mapping[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
     """Rootfs images of the minor versions that control planes take before that of `images`, by architecture, ascending."""
-    destinations: Mapping[str, ImageInfo] = field(default_factory=dict)
-    """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
+    later_stages: Mapping[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
+    """Rootfs images that follow that of `images` on the way to the spec's, by architecture, ascending. The spec's is the last."""
     unavailable: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """By architecture and name: why the image of an entry cannot be had. `images` lacks it, or has the one that it had before."""
     damaged_copies: tuple[DamagedCopy, ...] = ()
@@ -330,6 +330,11 @@ class ObservedCluster:
     def desired_images(self, host: HostView) -> tuple[ImageInfo, ...]:
         """The spec's images for this host's architecture, even if the host still runs others; empty while unknown."""
         return self.images.get(host.facts.arch, ()) if host.facts is not None else ()
+
+    @property
+    def destinations(self) -> Mapping[str, ImageInfo]:
+        """The spec's rootfs image by architecture, if `images` has that of an earlier stage."""
+        return {arch: images[-1] for arch, images in self.later_stages.items() if images}
 
     @property
     def destination(self) -> str:

@@ -141,6 +141,8 @@ class ImageRecord(Record):
     """For a chart: digest of the settings that chose its container images."""
     descriptions: Mapping[str, str] = field(default_factory=dict)
     """SHA-256 (hex) of the description that hosts keep of the image, by architecture (`core.kept_images`)."""
+    application: bool = False
+    """True if the image is known to be an application. It is recorded together with a description."""
 
     def description_of(self, image: ImageInfo, arch: str) -> str:
         """Return the digest of the image's description; empty if this is the record of another image, or has none."""

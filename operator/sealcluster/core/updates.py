@@ -91,10 +91,19 @@ class Updates:
             # A restore has replaced the static pods, and with them the settings.
             lost = RETURN_JOB in host.facts.journal and not host.facts.after(SETTINGS_JOB, RETURN_JOB)
             lost |= host.foreign and entry is None and bool(self.view.images)  # it has another tool's defaults
-            configured = joined_with == self.settings if entry is None else host.done(SETTINGS_JOB, self.settings_of(host))
-            if lost or not configured or (host.is_control_plane and self._has_other_api_server_files(host.facts)):
+            if lost or not self._is_configured(host, host.facts, joined_with):
                 found.add(host.name)
         return frozenset(found)
+
+    def _is_configured(self, host: HostView, facts: HostFacts, joined_with: str) -> bool:
+        """True unless the host is known to have other settings. While a file of the API server is missing, nobody can compare those files."""
+        lacks_a_file = len(self.api_server_files) < len(self.view.spec.api_server_places())
+        is_unknown = host.is_control_plane and lacks_a_file
+        if host.is_control_plane and not is_unknown and self._has_other_api_server_files(facts):
+            return False
+        if SETTINGS_JOB not in facts.journal:
+            return joined_with == self.settings
+        return host.done(SETTINGS_JOB) if is_unknown else host.done(SETTINGS_JOB, self.settings_of(host))
 
     def _has_other_api_server_files(self, facts: HostFacts) -> bool:
         """True if a file of the spec is missing or changed on a control-plane host, or if the host has joined with others."""

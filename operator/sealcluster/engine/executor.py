@@ -190,8 +190,9 @@ class Executor:
 
     def _sizes(self, digests: Sequence[str]) -> dict[str, int]:
         """Return the sizes of those parts and blobs that belong to an image. A snapshot of etcd belongs to none."""
+        observer = self._observer
         known: dict[str, int] = {}
-        for image in chain(*self._observer.images.values(), *self._observer.intermediate.values()):
+        for image in chain(*observer.images.values(), *observer.intermediate.values(), *observer.later_stages.values()):
             for part in (*image.parts, *image.registry.blobs):
                 known[part.digest] = part.size
         return {digest: known[digest] for digest in digests if digest in known}

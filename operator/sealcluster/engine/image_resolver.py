@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from sealcluster.api import ClusterImage, SealClusterSpec
+from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, ClusterImage, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.builtin import collision, is_built_in, recipe_of
 from sealcluster.core.errors import SealError, TerminalError
@@ -76,7 +76,7 @@ class ImageResolver:
         access = await self._sources.access(progress)
         texts = dict(self._observer.config_texts)
         refs = self._current_references()
-        await self._sources.release(keep=_images_in_use(spec, self._observer.state))
+        await self._sources.release(keep=_images_in_use(spec, self._observer.state, self._observer.unavailable.get(arch, {})))
         pull = partial(self._sources.image, arch=arch, access=access)
         entries = await self._resolve_entries(spec, texts, arch, pull)
         if refs != self._current_references():
@@ -97,10 +97,7 @@ class ImageResolver:
         self._observer.images[arch] = stage
         self._observer.intermediate[arch] = between
         self._observer.unavailable[arch] = {name: error.message for name, error in entries.errors.items()}
-        self._observer.destinations.pop(arch, None)
-        later_rootfs = (image for image in infos if image.type == "rootfs" and image not in stage)
-        if destination := next(later_rootfs, None):
-            self._observer.destinations[arch] = destination
+        self._observer.later_stages[arch] = tuple(image for image in (*path, *infos) if image not in (*between, *stage))
         self._observer.image_refs = (*refs, *_path_references(self._observer.state))
         self._observer.check_certificates()  # the version decides which ones hosts need
         if entries.errors:
@@ -131,8 +128,8 @@ class ImageResolver:
         """
         state = self._observer.state
         record = state.images.get(entry.name)
-        is_new_architecture = record is not None and arch not in record.digests
-        if not state.init.initialized or is_new_architecture:
+        known_architectures = set(state.rootfs).union(*(other.digests for other in state.images.values()))
+        if not state.init.initialized or arch not in known_architectures:
             raise error
         is_new_entry = record is None and bool(state.images)
         if not is_new_entry and not is_known_application(state, entry):
@@ -172,7 +169,8 @@ class ImageResolver:
     def _current_references(self) -> tuple[tuple[str, str], ...]:
         """Return all that the resolved images and their records depend on, apart from the upgrade path."""
         keeping = ("", "kept by hosts" if self._observer.state.keeps_images else "")
-        return (*_references(self._observer.desired.spec, self._observer.config_texts), keeping)
+        supplied = ("", self._observer.desired.annotations.get(SUPPLIED_IMAGES_ANNOTATION, ""))
+        return (*_references(self._observer.desired.spec, self._observer.config_texts), keeping, supplied)
 
     def _check_rendering(self, arch: str, images: tuple[ImageInfo, ...]) -> None:
         """Raise SealError if kubeadm's configuration, or a new cluster's add-ons, cannot be rendered from these images.
@@ -210,7 +208,7 @@ class ImageResolver:
         if refs and refs != (*self._current_references(), *_path_references(self._observer.state)):
             self._observer.images.clear()
             self._observer.intermediate.clear()
-            self._observer.destinations.clear()
+            self._observer.later_stages.clear()
             self._observer.unavailable.clear()
             self._observer.image_refs = ()
 
@@ -327,10 +325,13 @@ def _path_references(state: StateRecord) -> tuple[tuple[str, str], ...]:
     return tuple(sorted((number, record.ref) for number, record in state.upgrade_path.items()))
 
 
-def _images_in_use(spec: SealClusterSpec, state: StateRecord) -> list[tuple[str, str]]:
-    """Return the names and references whose content must stay in the store: the spec's, and the upgrade path's."""
+def _images_in_use(spec: SealClusterSpec, state: StateRecord, unavailable: Iterable[str]) -> list[tuple[str, str]]:
+    """Return the names and references whose content must stay in the store.
+
+    These are the spec's, the upgrade path's, and the former ones that take the place of unavailable images.
+    """
     path_refs = [ref for _, ref in _path_references(state)]
-    in_use: list[tuple[str, str]] = []
+    in_use = [(name, state.images[name].ref) for name in unavailable if name in state.images]
     for entry in spec.images:
         in_use.extend((entry.name, ref) for ref in (entry.ref, *path_refs))
     return in_use

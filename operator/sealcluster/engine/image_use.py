@@ -21,7 +21,7 @@ async def observe_image_use(known: Knowledge, circumstances: str) -> None:
         named = await api.named_images()
     except SealError as error:  # nothing is deleted until a later attempt succeeds
         context = {"cluster": f"{known.desired.namespace}/{known.desired.name}"}
-        log.warning("the registry is not pruned: %s", known.mask.text(error.message), extra=context)
+        log.warning("the registry is not pruned: %s", error.message, extra=context)
         known.image_use = ImageUse(circumstances, monotonic())
     else:
         known.image_use = ImageUse(circumstances, monotonic(), named, frozenset(add_ons))

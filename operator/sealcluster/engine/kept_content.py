@@ -147,10 +147,10 @@ class KeptContent:
         return await images.receive(wanted.digest, wanted.limit, blocks, name=wanted.name, ref=wanted.ref, user=self._user)
 
     def _hosts_with(self, digest: str) -> list[str]:
-        """Return the hosts of ours that have served the registry. Those whose store is known to have this content come first."""
+        """Return the hosts of ours whose store is known to have this content, and then the others that have served the registry."""
         known = self._observer
         ours = {name: facts for name, facts in known.facts.items() if _belongs_to(facts, known.state.cluster_id)}
-        keepers = [name for name, facts in ours.items() if TREE_JOB in facts.journal]
+        keepers = [name for name, facts in ours.items() if digest in facts.parts or TREE_JOB in facts.journal]
         return sorted(keepers, key=lambda name: digest not in ours[name].parts)
 
 

@@ -49,7 +49,7 @@ class Knowledge:
     cluster: ClusterFacts = field(default_factory=ClusterFacts)
     images: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
     intermediate: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
-    destinations: dict[str, ImageInfo] = field(default_factory=dict)
+    later_stages: dict[str, tuple[ImageInfo, ...]] = field(default_factory=dict)
     unavailable: dict[str, Mapping[str, str]] = field(default_factory=dict)
     damaged_copies: tuple[DamagedCopy, ...] = ()
     image_refs: tuple[tuple[str, str], ...] = ()
@@ -194,7 +194,7 @@ class Knowledge:
             hosts={name: _host_view(self, name, now) for name in host_names},
             images=dict(self.images),
             intermediate=dict(self.intermediate),
-            destinations=dict(self.destinations),
+            later_stages=dict(self.later_stages),
             unavailable=dict(self.unavailable),
             damaged_copies=self.damaged_copies,
             cluster=self.cluster,

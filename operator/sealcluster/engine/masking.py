@@ -21,7 +21,8 @@ _MAX_YAML = 4 << 20
 _PUBLIC = re.compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----|(?<!\S)\S+ (?:ssh|ecdsa|sk)-\S+ AAAA[\w+/=]*")
 """Certificates, and lines of known_hosts."""
 _VALUE = r"""[ \t]*(?:"([^"\n]+)"|'([^'\n]+)'|([^\s"',;{}\[\]]+))"""
-_PASSWORD = re.compile(rf"""(?i)(?:pass(?:word|phrase|wd)?|pwd|(?<!existing)secret|token|api_?key|\bpin)["']?[ \t]*[:=]{_VALUE}""")
+_NAMES_OF_PASSWORDS = r"pass(?:word|phrase|wd)?|pwd|(?<!existing)secret(?:_?(?:access_?)?key)?|token|api_?key|\bpin"
+_PASSWORD = re.compile(rf"""(?i)(?:{_NAMES_OF_PASSWORDS})["']?[ \t]*[:=]{_VALUE}""")
 _ASSIGNED = re.compile(rf"={_VALUE}")
 _ENCRYPTION_KEY = re.compile(rf"""secret["']?:{_VALUE}""")
 

@@ -81,18 +81,21 @@ def _takes_part(view: ClusterView, phase: Phase) -> bool:
 
 
 def _waiting_for_inputs(view: ClusterView, phase: Phase, plan: PhasePlan) -> PhasePlan:
-    """Return the plan with all its actions waiting, if the phase needs a text or an image that is missing."""
-    wait = _missing_input(view, phase) if plan.actions else None
-    if wait is None:
+    """Return the plan with those actions waiting that need a text or an image that is missing."""
+    if not view.problems and not view.unknown_images:
         return plan
-    return replace(plan, actions=tuple(replace(action, waiting_for=wait, watch=()) for action in plan.actions))
+    actions = []
+    for action in plan.actions:
+        wait = _missing_input(view, phase, action)
+        actions.append(action if wait is None else replace(action, waiting_for=wait, watch=()))
+    return replace(plan, actions=tuple(actions))
 
 
-def _missing_input(view: ClusterView, phase: Phase) -> Wait | None:
+def _missing_input(view: ClusterView, phase: Phase, action: Action) -> Wait | None:
     for problem in view.problems:
-        if problem.text_use in phase.needs_texts:
+        if problem.text_use in phase.texts_for(view, action):
             return waits.for_person(f"a Secret or ConfigMap ({problem.message})")
-    if phase.needs_all_images and (name := image_that_may_concern_hosts(view)):
+    if phase.needs_all_images(view, action) and (name := image_that_may_concern_hosts(view)):
         return waits.for_step(f"the image of {name}", PULL_IMAGES)
     return None
 

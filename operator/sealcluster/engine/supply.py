@@ -10,6 +10,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.image_records import settings_of
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.kept_images import Supplied, description_digest
 from sealcluster.core.ports import Progress
 from sealcluster.core.view import ClusterView
@@ -40,12 +41,14 @@ async def supply(
 
 
 def _receiver(view: ClusterView) -> HostView:
-    """Return a host that has a registry and answers. The registry host comes first, because it needs all content anyway."""
-    for host in (*view.registry_hosts, *view.registry_copies, *view.hosts.values()):
-        if host.facts is not None and TREE_JOB in host.facts.journal:
-            return host
+    """Return a host of the cluster that answers. One that has a registry comes first, because it needs all content anyway."""
+    hosts = (*view.registry_hosts, *view.registry_copies, *view.desired, *view.hosts.values())
+    claimed = [host for host in hosts if host.done(CLAIM_JOB) and host.entry is not None]
+    with_registry = [host for host in claimed if host.facts is not None and TREE_JOB in host.facts.journal]
+    if claimed:
+        return (with_registry or claimed)[0]
     raise TransientError(
-        f"bringing images into {view.name}: no host that has the cluster's registry answers",
+        f"bringing images into {view.name}: none of its hosts answers",
         reason=Reason.HOST_UNREACHABLE,
         remedy="run the same command again when one of them is back",
     )

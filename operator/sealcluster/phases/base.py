@@ -158,8 +158,6 @@ class Phase(ABC):
     """False if it acts while a Secret or ConfigMap with a file of the hosts is missing."""
     needs_texts: ClassVar[frozenset[TextUse]] = frozenset()
     """The other texts from Secrets and ConfigMaps without which its actions wait."""
-    needs_all_images: ClassVar[bool] = False
-    """True if its actions wait while an image is unknown that may put files on hosts, or rule out a version."""
     needs_records: ClassVar[bool] = True
     """False if it acts while the cluster's keys are missing, or its records do not match the hosts."""
     acts_in_maintenance: ClassVar[bool] = False
@@ -185,6 +183,14 @@ class Phase(ABC):
     @abstractmethod
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one action of this phase's plan."""
+
+    def texts_for(self, view: ClusterView, action: Action) -> frozenset[TextUse]:
+        """Return those of `needs_texts` without which this action waits."""
+        return self.needs_texts
+
+    def needs_all_images(self, view: ClusterView, action: Action) -> bool:
+        """Return True if the action waits while an image is unknown that may put files on hosts, or rule out a version."""
+        return False
 
     def is_withdrawn(self, view: ClusterView, action: Action) -> bool:
         """Return True if an edit of the spec has taken this running action back, so that it must not go on."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from itertools import chain
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
@@ -24,6 +23,7 @@ from sealcluster.rules.distribute_rootfs import parts_digest
 from sealcluster.rules.kept_images import (
     KEEP_JOB,
     REPLACE_JOB,
+    copy_digests,
     damage_on,
     has_complete_copy,
     keep_digest,
@@ -65,11 +65,10 @@ class KeepImages(Phase):
 
     async def _keep(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Tell the host what to keep, and then send what it lacks. Otherwise other jobs might delete that after their use."""
-        content = kept_content(view)
         if not host.done(KEEP_JOB, keep_digest(view)):
-            job = Job(KEEP_JOB, keep_digest(view), KeepParts(tuple(content.items()), kept_descriptions(view)), timeout=600)
+            job = Job(KEEP_JOB, keep_digest(view), KeepParts(tuple(kept_content(view).items()), kept_descriptions(view)), timeout=600)
             await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
-        missing = await context.executor.missing(host.name, [*content, *chain(*content.values())])
+        missing = await context.executor.missing(host.name, sorted(copy_digests(view)))
         await context.executor.send(host.name, sorted(missing), context.progress)
 
     async def _replace(self, context: Context, view: ClusterView, host: HostView) -> None:

@@ -47,6 +47,7 @@ from sealcluster.rules.host_removal import (
     with_host_removed,
 )
 from sealcluster.rules.init_control_plane import init_digest
+from sealcluster.rules.kept_images import has_only_copy
 from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, with_acknowledgement_served
 from sealcluster.rules.lost_claims import with_lost_claims, without_settled_claims
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
@@ -295,7 +296,7 @@ class RemoveHosts(Phase):
             return missing_acknowledgement(view, host, self.name)
         return problem
 
-    def _next_step_of_live_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step:
+    def _next_step_of_live_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
         """Return the next step for a host that answers and still belongs to this cluster."""
         assert host.entry is not None
         wait = self._wait_for_init(view, host)
@@ -316,6 +317,10 @@ class RemoveHosts(Phase):
         guard = clients_guard(view, host)
         if guard is not None:
             return Step(CLEAN, guard.wait, waiting_on=guard.host)
+        if view.registry is not None and has_only_copy(view, host):
+            text = f"{host.name} is not reset: it has the only copy of the cluster images, and {view.registry.name} cannot get one"
+            remedy = f"end the maintenance of {view.registry.name}, or mend what status.warnings says about its copy"
+            return Problem(Reason.DISTRIBUTION_FAILED, text, host.name, self.name, remedy)
         job = running_job(host, *ETCD_JOBS) if host.was_control_plane else None
         if job and view.initialized:
             return Step(CLEAN, waits.for_time(f"its job {job} to end"))

@@ -110,7 +110,6 @@ class Rollout(Phase):
 
     name = "rollout"
     title = "updating hosts"
-    needs_all_images = True
     needs_texts = frozenset(TextUse)
     installs = False  # without images and new settings, it only takes hosts back from maintenance
     milestone = True
@@ -157,6 +156,16 @@ class Rollout(Phase):
             steps=progress.steps,
             seconds_left=progress.seconds_left if is_under_way else 0.0,
         )
+
+    def texts_for(self, view: ClusterView, action: Action) -> frozenset[TextUse]:
+        """Return the texts that the action needs. An update that has begun ends without the task, which runs when its text is back."""
+        if action.type is UNCORDON:
+            return frozenset()
+        return self.needs_texts - {TextUse.TASK} if _ends_an_update(view, action) else self.needs_texts
+
+    def needs_all_images(self, view: ClusterView, action: Action) -> bool:
+        """Return False for the steps that bring a drained host back: its images were chosen when its update began."""
+        return action.type is not UNCORDON and not _ends_an_update(view, action)
 
     def _record_action(self, view: ClusterView) -> Action:
         """Return the action that records what the hosts run, after it has restarted kube-proxy if that is due."""
@@ -472,6 +481,11 @@ class Rollout(Phase):
         op = RunCommands(paths.rootfs(view.name), (command,))
         job = Job(RESTART_PROXY_JOB, view.updates.settings, op, timeout=60)
         await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
+
+
+def _ends_an_update(view: ClusterView, action: Action) -> bool:
+    """Return True for a step on a host whose update has begun."""
+    return action.type is not RECORD and update_begun(view, view.hosts[action.host])
 
 
 def _kube_proxy_is_outdated(view: ClusterView) -> bool:

@@ -35,16 +35,28 @@ def kept_content(view: ClusterView) -> dict[str, tuple[str, ...]]:
     """Return the parts of each image that hosts must get, by the digest of its description."""
     content = {}
     for arch, images in view.images.items():
-        for image in (*view.intermediate.get(arch, ()), *images):
+        for image in (*view.intermediate.get(arch, ()), *images, *view.later_stages.get(arch, ())):
             if description := recorded_description(view.state, image, arch):
                 content[description] = parts_of([image])
     return content
 
 
+def copy_digests(view: ClusterView) -> frozenset[str]:
+    """Return all that a complete copy has in the host's store.
+
+    The registry gets the container images of a later stage of an upgrade only when that begins. Until then they wait in the store.
+    """
+    content = kept_content(view)
+    later = {blob.digest for image in chain(*view.later_stages.values()) for blob in image.registry.blobs}
+    if later:
+        later -= {blob.digest for blob in view.registry_tree.blobs}
+    return frozenset(chain(content, *content.values(), later))
+
+
 def kept_descriptions(view: ClusterView) -> tuple[str, ...]:
-    """Return the descriptions of all images that must not be deleted: those of the spec, and those of the way back."""
+    """Return the descriptions of all images that must not be deleted: those of the spec, of installed applications, and of the way back."""
     state = view.state
-    records: list[ImageRecord] = [record for name, record in state.images.items() if view.spec.image(name) is not None]
+    records: list[ImageRecord] = [record for name, record in state.images.items() if view.spec.image(name) or name in state.guests]
     records += [*state.upgrade_path.values(), *state.ran.images.values(), *state.former_rootfs.values()]
     return tuple(sorted({description for record in records for description in record.descriptions.values()}))
 
@@ -56,8 +68,7 @@ def keep_digest(view: ClusterView) -> str:
 
 def has_complete_copy(view: ClusterView, host: HostView) -> bool:
     """Return True if the host has the present list of what to keep, and all of that which is known."""
-    content = kept_content(view)
-    has_content = host.facts is not None and host.facts.parts.issuperset(chain(content, *content.values()))
+    has_content = host.facts is not None and host.facts.parts.issuperset(copy_digests(view))
     return has_content and host.done(KEEP_JOB, keep_digest(view))
 
 
@@ -68,6 +79,15 @@ def is_getting_copy(view: ClusterView, host: HostView) -> bool:
         return False
     problems = (failure.problem for failure in view.failures.values())
     return not any(problem.terminal and problem.phase == KEEP_IMAGES for problem in problems)
+
+
+def has_only_copy(view: ClusterView, host: HostView) -> bool:
+    """Return True if this host keeps content of the images that none of the hosts has which are to keep them."""
+    if host.facts is None or not host.done(KEEP_JOB):
+        return False
+    keepers = (other for other in (*view.registry_hosts, *view.registry_copies) if other.name != host.name)
+    elsewhere = (other.facts.parts for other in keepers if other.facts is not None and other.done(KEEP_JOB))
+    return bool(copy_digests(view).intersection(host.facts.parts).difference(*elsewhere))
 
 
 def replacement_digest(copies: Iterable[DamagedCopy]) -> str:

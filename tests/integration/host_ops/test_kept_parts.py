@@ -8,7 +8,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.ops import CommitRegistry, InstallRootfs, KeepParts, ReplaceDamaged, RunCommands
 from sealcluster.core.ports import FactsQuery
 from sshkit.machine import OURS
-from sshkit.ops import ROOT, blob, done, part
+from sshkit.ops import ROOT, blob, do, done, part
 
 TREE = f"{ROOT}/registry"
 
@@ -61,3 +61,13 @@ async def test_damaged_content_is_replaced_in_the_store_and_in_the_registry(m1):
     await done(m1, op)
     assert [file.read_bytes() for file in files] == [b"layer", b"part"]
     assert await stored(m1) == {offered}
+
+
+async def test_a_kept_part_that_cannot_be_unpacked_because_it_is_damaged_is_missing_afterwards(m1):
+    digest = part(m1, {"file": b"x"})
+    await done(m1, KeepParts(((digest, ()),), (digest,)))
+    await done(m1, InstallRootfs(ROOT, (digest,)))
+    m1.file(f"/var/lib/sealcluster/store/{digest}").write_bytes(b"damaged")
+    result = await do(m1, RunCommands("/work", ("true",), {}, (digest,)))
+    assert "it was damaged in the store" in result.log
+    assert await m1.port_.missing([digest], "") == {digest}

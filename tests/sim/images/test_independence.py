@@ -5,13 +5,17 @@ from pathlib import Path
 
 import pytest
 
-from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
+from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, SUPPLIED_IMAGES_ANNOTATION
+from sealcluster.core.errors import TransientError
+from sealcluster.core.kept_images import supplied_text
+from sealcluster.engine import Engine
+from sealcluster.phases.keep_images import KeepImages
 from sealcluster.status.warnings import warnings
-from sim.add_ons.common import SOON, having
+from sim.add_ons.common import SOON, having, simulate_with
 from sim.simulate import cluster, simulate
-from sim.updates.common import images, versions
+from sim.updates.common import images, push, versions
 from simulator import add_ons, clock, invariants, scenarios
-from simulator.add_ons import api, deployment, entry
+from simulator.add_ons import api, deployment, entry, greeting
 from simulator.model.images import ROOTFS
 from simulator.release_records import restore
 
@@ -203,3 +207,78 @@ def test_a_cluster_of_the_last_release_gets_its_copy_on_request_or_with_a_change
             await sim.end()
 
     clock.run(main(), limit=100_000)
+
+
+def registry_on(worker, version="v1.34.4"):
+    return cluster("m1", worker, roles={worker: ["worker", "registry"]}, images=images(version))
+
+
+def test_an_upgrade_in_two_stages_is_finished_without_any_source():
+    async def scenario(sim):
+        push(sim, "v1.37.3", "v1.38.0")
+        await sim.settled()
+        sim.submit(cluster("m1", images=images("v1.38.0")))
+        await sim.until(lambda r: "m1" in r.view.updates.updating)
+        await cut_off(sim)
+        await sim.settled()
+        assert (versions(sim), sim.images.requests) == ({"m1": {"v1.38.0"}}, 0)
+
+    simulate(cluster("m1"), scenario)
+
+
+def test_an_add_on_whose_entry_was_deleted_is_removed_without_any_source():
+    async def scenario(sim):
+        await sim.apply(having())
+        await cut_off(sim)
+        sim.submit(having(entry("blog", mode="Remove")))
+        await sim.until(lambda _: api(sim).find(deployment("blog")) is None, SOON)
+
+    simulate_with([entry("blog")], scenario)
+
+
+def test_a_chart_is_applied_although_its_kept_copy_on_the_host_is_damaged():
+    async def scenario(sim):
+        for part in sim.images.images[entry("blog")["ref"], "amd64"].info.parts:
+            sim.machine("m1").damage(part.digest)
+        sim.submit(having(entry("blog", values={"greeting": "hi"})))
+        await sim.until(lambda _: greeting(sim, "blog") == "hi", 2 * SOON)
+
+    simulate_with([entry("blog")], scenario)
+
+
+def test_the_only_copy_stays_while_its_successor_cannot_get_one(monkeypatch):
+    keep = KeepImages._keep
+
+    async def fails_on_w2(self, context, view, host):
+        if host.name == "w2":
+            raise TransientError("sending a part: the disk may be full", host="w2")
+        await keep(self, context, view, host)
+
+    async def scenario(sim):
+        await sim.settled()
+        await cut_off(sim)
+        sim.submit(registry_on("w2"))
+        await asyncio.sleep(2 * SOON)
+        description = sim.management.history[-1].images["kubernetes"].descriptions["amd64"]
+        assert [name for name in ("m1", "w1", "w2") if description in sim.machine(name).store] == ["w1"]
+        assert "w1 is not reset: it has the only copy" in str(sim.last.problems)
+
+    monkeypatch.setattr(KeepImages, "_keep", fails_on_w2)
+    simulate(registry_on("w1"), scenario)
+
+
+def test_a_command_brings_the_images_for_the_successor_of_a_lost_registry_host():
+    async def scenario(sim):
+        await sim.settled()
+        sim.model.power_off(sim.machine("w1"))
+        operator = sim.operators[-1]
+        await operator.kill()
+        operator.effects.dead = False  # the command uses the ports of the operator that has ended
+        sim.submit(registry_on("w2"))
+        supplied, _ = await Engine(sim.desired, operator.engine._ports, holder="command", listener=lambda _: None).supply()
+        assert {image.name for image in supplied} == {"kubernetes", "cni"}
+        sim.submit(registry_on("w2"), annotations={SUPPLIED_IMAGES_ANNOTATION: supplied_text(supplied)})
+        await cut_off(sim)
+        await sim.until(lambda _: descriptions(sim) <= sim.machine("w2").kept.keys() & sim.machine("w2").store.keys(), 2 * SOON)
+
+    simulate(registry_on("w1"), scenario)

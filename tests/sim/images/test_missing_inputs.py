@@ -6,9 +6,9 @@ import pytest
 
 from sealcluster.api import AddOnState
 from sim.add_ons.common import SOON, having, mark, simulate_with, state_of, writes
-from sim.simulate import cluster, simulate
+from sim.simulate import cluster, rows, simulate
 from sim.updates.common import images, versions
-from simulator import logins, specs
+from simulator import add_ons, logins, specs
 from simulator.add_ons import api, deployment, entry, greeting
 from simulator.model.catalog import add_on
 
@@ -149,3 +149,69 @@ def test_a_kubelet_is_started_while_a_file_of_the_hosts_is_missing():
         assert sim.work() == {"m1": ["fence", "start-units"]}
 
     simulate(cluster("m1", images=images(), configs=[config]), scenario)
+
+
+def test_an_add_on_that_lacks_one_architecture_holds_no_join():
+    async def scenario(sim):
+        sim.machine("w1").hardware.arch = "arm64"
+        add_ons.push(sim)  # only for amd64
+        await sim.settled()
+        sim.submit(having(entry("blog"), hosts=("m1", "w1", "w2")))
+        await sim.until(lambda _: "w2" in sim.nodes(), SOON)
+
+    simulate(having(hosts=("m1", "w1")), scenario)
+
+
+def test_a_typo_in_an_entry_that_was_removed_once_holds_only_that_entry():
+    async def scenario(sim):
+        await sim.apply(having(entry("shop"), entry("blog", mode="Remove")))
+        await sim.apply(having(entry("shop")))
+        sim.submit(having(entry("shop"), entry("blog", "v7"), hosts=("m1", "w1")))
+        await sim.until(lambda _: "w1" in sim.nodes(), SOON)
+
+    simulate_with([entry("shop"), entry("blog")], scenario)
+
+
+def test_a_missing_file_of_the_api_server_makes_no_host_outdated():
+    async def scenario(sim):
+        logins.set_issuer(sim, "login.example")
+        await sim.settled()
+        sim.management.drop("Secret", "logins")
+        await restart(sim)
+        await asyncio.sleep(SOON / 3)
+        assert not sim.last.view.updates.unconfigured, sim.why()
+
+    simulate(cluster("m1", apiServer=logins.API_SERVER, rollout={"approval": "Manual"}), scenario)
+
+
+@pytest.mark.parametrize("missing", ["task", "new entry"])
+def test_a_host_returns_from_maintenance_while_an_input_of_updates_is_missing(missing):
+    def spec(maintenance, *entries):
+        hosts = [{**row, "maintenance": maintenance and row["name"] == "w1"} for row in rows("m1", "w1")]
+        return specs.spec(hosts=hosts, images=[*images(), *entries], rollout={"task": specs.OS_UPDATES["task"]})
+
+    async def scenario(sim):
+        sim.management.set("ConfigMap", "os", {"update.sh": "echo done"})
+        await sim.settled()
+        sim.submit(spec(True))
+        await sim.until(lambda _: sim.kube.nodes["w1"].unschedulable)
+        await asyncio.sleep(SOON / 3)
+        if missing == "task":
+            sim.management.drop("ConfigMap", "os")
+        sim.submit(spec(False) if missing == "task" else spec(False, entry("blog", "v7")))
+        await asyncio.sleep(SOON)
+        assert not sim.kube.nodes["w1"].unschedulable, sim.why()
+
+    simulate(spec(False), scenario)
+
+
+def test_an_upgrade_that_has_begun_is_finished_although_a_new_entry_is_mistyped():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster("m1", "w1", images=images("v1.35.2")))
+        await sim.until(lambda r: "w1" in r.view.updates.updating)
+        sim.submit(having(entry("blog", "v7"), version="v1.35.2", hosts=("m1", "w1")))
+        await asyncio.sleep(SOON)
+        assert (versions(sim)["w1"], sim.kube.nodes["w1"].unschedulable) == ({"v1.35.2"}, False), sim.why()
+
+    simulate(cluster("m1", "w1"), scenario)

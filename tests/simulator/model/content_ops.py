@@ -57,7 +57,10 @@ def read_parts(run: Execution, digests: tuple[str, ...]) -> list[bytes]:
     if lacking:
         raise Failed(1, f"{lacking[0][:12]}: not in the store")
     if damaged := run.machine.damaged_parts.intersection(digests):
-        raise Failed(1, f"unpacking part {min(damaged)}: tar failed")
+        first = next(digest for digest in digests if digest in damaged)
+        run.machine.damaged_parts.remove(first)
+        del run.machine.store[first]
+        raise Failed(66, f"unpacking part {first}: it was damaged in the store, so check the disk")
     return [run.model.content[d] for d in digests]
 
 

@@ -51,6 +51,7 @@ def test_a_password_is_masked_inside_a_login_in_base64(user):
         ("db: {url: 'postgres://app:s3cr%21t@db/app'}", "s3cr!t"),
         ("mail:\n  password: hunter\n", "hunter"),
         ("pin: 4711", "4711"),
+        ("secretKey: minioadmin", "minioadmin"),
         ('[a]\nlicence = "k3y w1th space"\n', "k3y w1th space"),
         ("export A=x7Gh2kq9\n", "x7Gh2kq9"),
         ("key: ssh-rsa AAAAB3\nother: x7Gh2kq9\n", "x7Gh2kq9"),

@@ -78,7 +78,12 @@ unpack_parts() {
 	verify_store || fail "verifying the part store: the disk may be full"
 	for part in $parts; do
 		[ -f "$S/store/$part" ] || fail "unpacking part $part: it is not in the store" 66
-		tar -x -o -p -C "$1" -f "$S/store/$part" || fail "unpacking part $part: tar failed, the disk may be full: $(disk_usage "$1")"
+		tar -x -o -p -C "$1" -f "$S/store/$part" && continue
+		if [ "$(digest_of "$S/store/$part")" != "$part" ]; then
+			rm -f "$S/store/$part" # so that the next attempt sends it again
+			fail "unpacking part $part: it was damaged in the store, so check the disk" 66
+		fi
+		fail "unpacking part $part: tar failed, the disk may be full: $(disk_usage "$1")"
 	done
 }
 
