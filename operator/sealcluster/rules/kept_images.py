@@ -109,9 +109,10 @@ def _is_in_use(view: ClusterView, content: str) -> bool:
 def unneeded_versions(view: ClusterView) -> set[str]:
     """Return the former Kubernetes versions on record that no host runs, and to which no snapshot leads back."""
     former = set(view.state.former_rootfs)
-    hosts = view.joined_control_plane
+    hosts = [host for host in view.hosts.values() if host.was_control_plane]
     is_changing = bool(view.state.ran.spec) or view.state.restore.running or not view.images
-    if not former or is_changing or any(host.facts is None for host in hosts):
+    is_observed = view.cluster.reachable and all(host.facts is not None for host in hosts)
+    if not former or is_changing or not is_observed:
         return set()
     needed = {snapshot.version for host in hosts if host.facts is not None for snapshot in host.facts.snapshots}
     needed |= {view.version_of(host) for host in view.hosts.values()}

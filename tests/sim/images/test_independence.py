@@ -172,6 +172,7 @@ def test_hosts_give_up_the_images_that_nothing_needs_any_more():
     async def scenario(sim):
         add_ons.push(sim)
         await sim.settled()
+        await sim.apply(having(entry("shop", mode="Remove"), entry("blog")))
         spec = having(entry("blog", "v2"), version="v1.35.2", etcd={"snapshots": {"keep": 1}})
         await sim.apply(spec)
         old = {part.digest for part in rootfs_of(sim).parts}
@@ -282,3 +283,18 @@ def test_a_command_brings_the_images_for_the_successor_of_a_lost_registry_host()
         await sim.until(lambda _: descriptions(sim) <= sim.machine("w2").kept.keys() & sim.machine("w2").store.keys(), 2 * SOON)
 
     simulate(registry_on("w1"), scenario)
+
+
+def test_the_way_back_is_not_forgotten_while_the_host_with_its_snapshot_and_the_api_are_silent():
+    async def scenario(sim):
+        await sim.settled()
+        await sim.apply(cluster("m1", images=images("v1.35.2")))
+        await sim.apply(cluster("m1", "m2", images=images("v1.35.2")))
+        await sim.until(lambda _: descriptions(sim) <= sim.machine("m2").store.keys(), SOON)
+        sim.model.power_off(sim.machine("m1"))
+        await cut_off(sim)
+        await sim.until(lambda report: report.view.images, SOON)
+        await asyncio.sleep(SOON / 3)
+        assert "v1.34.4" in sim.management.history[-1].former_rootfs
+
+    simulate(cluster("m1"), scenario)
