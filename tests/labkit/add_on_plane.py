@@ -54,7 +54,9 @@ class AddOnPlane:
         self._entries: dict[str, dict] = {}
         self._resolved: dict[str, ImageInfo] = {}
         port = host.port()
-        observer = SimpleNamespace(fence=OURS, facts={}, images={}, intermediate={}, port=lambda _: port, workload=lambda: api)
+        observer = SimpleNamespace(
+            fence=OURS, facts={}, images={}, intermediate={}, later_stages={}, port=lambda _: port, workload=lambda: api
+        )
         observer.observe = lambda _: asyncio.sleep(0)
         observer.mask = SecretMask()
         self._executor = Executor(observer, self, None, images, None)
