@@ -19,6 +19,7 @@ from sealcluster.api import (
 from sealcluster.core.authorities import in_use, replaced, rotating
 from sealcluster.core.backup_content import object_name
 from sealcluster.core.state import EncryptionRecord
+from sealcluster.phases.backups import backups_finished
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.phases.keep_images import storing_images
@@ -282,11 +283,15 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
 
 async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     """Replace the operator. The new one may save its fencing number, and must change nothing else."""
-    if (last := sim.operators[-1].last) is not None and tends_registry(last):
+
+    def is_finished(report: Report) -> bool:
+        return not tends_registry(report) and backups_finished(report.view)
+
+    if (last := sim.operators[-1].last) is not None and not is_finished(last):
         try:
-            await sim.until(lambda report: not tends_registry(report), PATIENCE)
-        except Crash:  # copies of the registry go on after Ready, and so do the effects at which an operator can die
-            await sim.run_until(lambda report: report.ready and not tends_registry(report), PATIENCE)
+            await sim.until(is_finished, PATIENCE)
+        except Crash:  # copies and backups go on after Ready, and so do the effects at which an operator can die
+            await sim.run_until(lambda report: report.ready and is_finished(report), PATIENCE)
     await sim.operators[-1].kill()
     successor = sim.start()
     await sim.until(ready, PATIENCE)

@@ -185,20 +185,25 @@ def test_what_was_seen_stays_shown_while_an_edit_has_not_been_looked_at() -> Non
         assert condition(obj, "Ready")["status"] == "Unknown"
 
 
-def test_an_image_that_is_not_there_makes_nothing_untrue_that_was_not_looked_at() -> None:
+@pytest.mark.parametrize(
+    ("mistyped", "registry", "message"),
+    [("kubernetes", "Unknown", "before the cluster images are available"), ("cni", "True", "served by m1")],
+)
+def test_an_image_that_is_not_there_makes_nothing_untrue_that_was_not_looked_at(mistyped: str, registry: str, message: str) -> None:
     """The registry and the balancers of a running cluster do not stop because somebody mistyped a tag."""
 
     async def scenario(plane: PlaneWithReaders) -> None:
         plane.submit(cluster("m1", "w1"))
         plane.start()
         await plane.done()
-        missing = f"{CNI.partition('@')[0]}-missing"
-        plane.submit(cluster("m1", "w1", images=[{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": missing}]))
+        refs = {"kubernetes": ROOTFS, "cni": CNI}
+        refs[mistyped] = f"{refs[mistyped].partition('@')[0]}-missing"
+        plane.submit(cluster("m1", "w1", images=[{"name": name, "ref": ref} for name, ref in refs.items()]))
         await plane.seen(stalled)
 
     newest = simulate_with_readers(scenario).versions[-1]
     assert condition(newest, "ImageAvailable")["status"] == "False"
     assert condition(newest, "Available")["status"] == "True"
     assert condition(newest, "EndpointReachable")["status"] == "True", "load balancers that run need no images"
-    assert condition(newest, "RegistryAvailable")["status"] == "Unknown"
-    assert "before the cluster images are available" in condition(newest, "RegistryAvailable")["message"]
+    assert condition(newest, "RegistryAvailable")["status"] == registry
+    assert message in condition(newest, "RegistryAvailable")["message"]
