@@ -10,6 +10,13 @@ OUTAGE = 1_000_000
 """More pulls than any scenario makes."""
 
 
+def lose_images(sim):
+    """Let every pull fail, and empty the hosts' stores, which is how an earlier release left them."""
+    sim.images.failing = OUTAGE
+    for name in NAMES:
+        sim.machine(name).store.clear()
+
+
 async def reboot_all(sim):
     """Cut the power of all machines, and boot them with a rewritten /etc/hosts."""
     machines = [sim.machine(name) for name in NAMES]
@@ -44,7 +51,7 @@ def test_a_new_operator_that_cannot_pull_repairs_the_entries_of_joined_hosts():
             sim.machine(name).hosts_copy = None
         await reboot_all(sim)
         assert [name for name in NAMES if etc_hosts.block(sim.machine(name).hosts_text)] == []
-        sim.images.failing = OUTAGE
+        lose_images(sim)
         sim.start()
         await sim.until(lambda r: r.view.healthy and {n: sim.machine(n).hosts_text for n in NAMES} == before, 1800)
         assert not sim.last.view.images
@@ -56,7 +63,7 @@ def test_a_new_operator_that_cannot_pull_updates_the_load_balancers_of_workers()
     async def tell(sim):
         await sim.settled()
         await sim.operators[-1].kill()
-        sim.images.failing = OUTAGE
+        lose_images(sim)
         sim.start()
         sim.submit(cluster("m1", "m2", "w1", "w2"))
         await sim.until(lambda _: sim.inventory() == ["m1", "m2", "w1", "w2"], 3600)

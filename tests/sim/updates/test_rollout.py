@@ -196,15 +196,14 @@ def test_a_way_of_four_minors_updates_every_kubelet_on_the_way_with_one_approval
     simulate(cluster("m1", "m2", "m3", "w1", images=images()), scenario)
 
 
-def test_a_lone_host_keeps_no_copy_of_its_root_file_systems():
+def test_a_lone_host_has_nothing_in_its_store_but_the_copy_of_its_images():
     async def scenario(sim):
+        machine = sim.machine("m1")
         push(sim, "v1.35.2")
         await sim.settled()
-        assert not sim.machine("m1").store
+        assert machine.store and all(map(machine.keeps, machine.store))
         await sim.apply(cluster("m1", images=images("v1.35.2")))
-        assert not sim.machine("m1").store
-        await sim.apply(cluster("m1", "w1", images=images("v1.35.2")))
-        assert sim.machine("m1").store, "it offers them to the second one"
+        assert all(map(machine.keeps, machine.store))
 
     simulate(cluster("m1"), scenario)
 
