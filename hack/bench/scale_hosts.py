@@ -8,7 +8,8 @@ import pickle
 import resource
 import sys
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -99,6 +100,15 @@ class WireHost:
         probed = (*query.network.pods, query.network.service, query.network.dns)
         return replace(found, network_probe=dict.fromkeys(probed, Outcome.ANSWERED))
 
+    @asynccontextmanager
+    async def read_content(self, digest: str, tree: str, cluster_id: str) -> AsyncIterator[AsyncIterator[bytes]]:
+        """Yield the description of an image. A finished cluster needs no other content."""
+
+        async def blocks() -> AsyncIterator[bytes]:
+            yield await self._wire.ask(digest)
+
+        yield blocks()
+
     def __getattr__(self, verb: str) -> Any:
         raise AssertionError(f"{self._name}: the operator called `{verb}` on a finished cluster")
 
@@ -141,7 +151,7 @@ def open_connections(path: str) -> int:
 async def serve(stored: dict[str, Any], path: str) -> None:
     """Answer requests until killed."""
     raise_file_limit()
-    answers = {**stored["hosts"], "workload": stored["workload"], "network": stored["network"]}
+    answers = {**stored["hosts"], **stored["descriptions"], "workload": stored["workload"], "network": stored["network"]}
     connections = 0
 
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -28,7 +28,7 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
     """Create the cluster.
 
     Returns `objects` of the namespace by plural and name, `hosts` (pickled facts by name and kind of query), `keys` (host keys), `workload`
-    (pickled facts of the cluster) and `network` (pickled objects of its pod network).
+    (pickled facts of the cluster), `network` (pickled objects of its pod network) and `descriptions` (pickled, of the images, by digest).
     """
     management_plane.Model = lambda seed: Model(seed, 0.0)  # type: ignore[assignment,misc]  # a model without durations
     engine.Limits = lambda: budgets.Limits(10_000, 10_000)  # type: ignore[assignment,misc]  # and without limits for parallel work
@@ -49,6 +49,8 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
             (name, preflight): pickle.dumps(_facts(plane, name, preflight)) for name in record.inventory for preflight in (False, True)
         }
         stored["keys"] = {name: entry.host_key for name, entry in record.inventory.items()}
+        kept = (digest for image in record.images.values() for digest in image.descriptions.values())
+        stored["descriptions"] = {digest: pickle.dumps(plane.model.content[digest]) for digest in kept}
         endpoints = [ApiServer(name, entry.address, 6443) for name, entry in record.inventory.items() if "control-plane" in entry.roles]
         management = plane.processes[-1].manager.reports()[0].view
         assert management.pki is not None
