@@ -13,7 +13,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION
 from sealcluster.core.images import ImageInfo, Part, RegistryTree
 
 MAX_DESCRIPTION = 128 << 20
@@ -77,10 +76,10 @@ def supplied_text(images: list[Supplied]) -> str:
     return json.dumps([dataclasses.asdict(image) for image in images])
 
 
-def supplied_in(annotations: Mapping[str, str]) -> list[Supplied]:
-    """Return the images that the annotation names. Raises ValueError if somebody has damaged it."""
+def supplied_in(text: str) -> list[Supplied]:
+    """Return the images that a value of the annotation names. Raises ValueError if somebody has damaged it."""
     try:
-        listed = json.loads(annotations.get(SUPPLIED_IMAGES_ANNOTATION) or "[]")
+        listed = json.loads(text or "[]")
         return [Supplied(*(str(entry[field.name]) for field in dataclasses.fields(Supplied))) for entry in listed]
     except (KeyError, TypeError, RecursionError) as error:
         raise ValueError(f"it is no list of images: {error}") from error

@@ -90,7 +90,7 @@ class ImageSources:
     def supplied(self, name: str, arch: str) -> list[Supplied]:
         """Return what a command has put on the hosts for this entry of `spec.images`."""
         try:
-            every = supplied_in(self._observer.desired.annotations)
+            every = supplied_in(self._observer.desired.annotations.get(SUPPLIED_IMAGES_ANNOTATION, ""))
         except ValueError as error:
             message = f"reading the annotation {SUPPLIED_IMAGES_ANNOTATION}: {error}"
             raise invalid_spec(message, "remove it, and run the command again that has set it") from error

@@ -52,12 +52,12 @@ def test_another_reference_is_resolved_anew():
         images = [{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": changed.info.ref}]
         sim.work()
         await sim.apply(cluster("m1", images=images))
-        assert sim.work() == {"m1": [APPLICATION]}
+        assert sim.work() == {"m1": ["keep-images", APPLICATION]}
 
     simulate(cluster("m1"), scenario)
 
 
-def test_an_image_that_is_gone_is_reported_and_nothing_runs_again():
+def test_an_image_that_is_gone_from_the_hosts_too_is_reported_and_nothing_runs_again():
     async def scenario(sim):
         await sim.settled()
         digest = sim.images.images[CNI, "amd64"].info.digest
@@ -65,6 +65,7 @@ def test_an_image_that_is_gone_is_reported_and_nothing_runs_again():
         gone = sim.images.untagged.pop(digest)
         sim.work()
         await sim.operators[-1].kill()
+        del sim.machine("m1").store[sim.management.history[-1].images["cni"].descriptions["amd64"]]
         sim.start()
         report = await sim.until(lambda r: r.blocked)
         assert report.assessment.blocked.reason == "ImageNotFound"

@@ -217,9 +217,7 @@ class UpdateQueue:
             return REACHABLE_API_SERVER
         if view.adopted:
             return waits.for_step("the conversion to begin", "adopt")
-        if wait := reason_to_await_registry(view):
-            return wait
-        if wait := _reason_to_await_upgrade_checks(view):
+        if wait := reason_to_await_registry(view) or _reason_to_await_upgrade_checks(view) or _reason_to_await_copy(view):
             return wait
         for host in view.desired:
             if not ready_for_conversion(view, host):
@@ -299,10 +297,15 @@ def _awaits_drain_for_removal(view: ClusterView, host: HostView) -> bool:
 
 
 def reason_to_await_registry(view: ClusterView) -> Wait | None:
-    """Return the wait for the new container images, or None once hosts can pull them and one keeps the cluster images."""
+    """Return the wait for the new container images, or None once hosts can pull them."""
     if view.registry is None or not tree_ready(view, view.registry):
         return waits.for_step("the registry to hold the new images", "distribute-registry")
-    if is_getting_copy(view, view.registry):  # an update that has begun must be able to end without the images' sources
+    return None
+
+
+def _reason_to_await_copy(view: ClusterView) -> Wait | None:
+    """Return the wait for the registry host's copy of the cluster images. An update that has begun must be able to end without their sources."""
+    if view.registry is not None and is_getting_copy(view, view.registry):
         return waits.for_time(f"{view.registry.name} to get its copy of the cluster images", view.registry.name)
     return None
 
