@@ -10,6 +10,8 @@ from simulator.model.catalog import application, rootfs
 from simulator.model.images import CNI, HELLO, ROOTFS
 
 APPLICATION = "guest-cni"
+LISTS = ["registry-tree", "keep-images"]
+"""The jobs that tell a registry host which images are known. They delete and restart nothing."""
 
 
 def push_again(images):
@@ -70,10 +72,10 @@ def test_an_image_that_is_gone_from_the_hosts_too_is_reported_and_nothing_runs_a
         report = await sim.until(lambda r: r.blocked)
         assert report.assessment.blocked.reason == "ImageNotFound"
         assert digest in report.assessment.blocked.message
-        assert sim.work() == {}
+        assert sim.work() == {"m1": ["fence", *LISTS]}
         sim.images.untagged[digest] = gone
         await sim.settled()
-        assert sim.work() == {}
+        assert sim.work() == {"m1": LISTS}
 
     simulate(cluster("m1"), scenario)
 
