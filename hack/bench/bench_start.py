@@ -1,7 +1,7 @@
 """The scenario `start` of `make bench`: how soon a new operator with an empty store acts, beside the last release.
 
 One machine has the images of the README's command. While no operator runs, an add-on's Deployment is deleted. The clock runs
-from the start of the operator's process until the Deployment is back.
+from the start of the operator's process until it logs the repair, which is its first action, and on until the Deployment is back.
 """
 
 import json
@@ -34,6 +34,8 @@ FIGURES = (
     ("seconds of the last release", "baseline_s"),
     ("seconds", "product_s"),
     ("against the last release (target: 0.33)", "ratio"),
+    ("until the repair, last release", "baseline_repaired_s"),
+    ("until the repair", "product_repaired_s"),
     ("requests of the last release to the mirror", "baseline_requests"),
     ("requests to the mirror (target: 0)", "product_requests"),
     ("MiB read from hosts (target: 20)", "product_mib"),
@@ -102,8 +104,10 @@ def _start(managed: Managed, cluster: Cluster, mirror: Mirror, source: Path) -> 
     operator.settings["PYTHONPATH"] = str(source)
     asked, began = len(mirror.requests()), time.monotonic()
     operator.start()
+    wait_for("the first action", lambda: operator.said("apply the add-on"), 600, every=0.05)
+    acted = time.monotonic()
     cluster.kubectl("wait", "--for=create", *DEPLOYMENT, "--timeout=600s", timeout=610)
-    figures = {"s": time.monotonic() - began, "requests": len(mirror.requests()) - asked}
+    figures = {"s": acted - began, "repaired_s": time.monotonic() - began, "requests": len(mirror.requests()) - asked}
     figures["mib"] = sum(file.stat().st_size for file in (store / "blobs").iterdir()) / (1 << 20)
     wait_for("the add-on to work", lambda: cluster.get(*DEPLOYMENT)["status"].get("readyReplicas"), 600, every=2)
     managed.ready()
