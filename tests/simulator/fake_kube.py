@@ -146,7 +146,8 @@ class FakeKube:
         if method == "POST" and namespace in self.terminating:
             message = f"unable to create new content in namespace {namespace} because it is being terminated"
             raise StatusError(403, "Forbidden", f"{kind.plural} is forbidden: {message}")
-        if method == "POST":
+        is_new_lease = method == "PUT" and kind.kind == "Lease" and key not in self.store.objects  # the API server creates it
+        if method == "POST" or is_new_lease:
             return self.store.create(kind, namespace or "", body)
         if method == "DELETE":
             return self.store.delete(kind, key, (body or {}).get("preconditions") or {})

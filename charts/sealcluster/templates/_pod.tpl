@@ -4,10 +4,8 @@
   valueFrom:
     fieldRef:
       fieldPath: metadata.name
-{{- if include "sealcluster.replicated" . }}
-- name: SEALCLUSTER_LEASE
+- name: {{ if include "sealcluster.replicated" . }}SEALCLUSTER_LEASE{{ else }}SEALCLUSTER_HEARTBEAT{{ end }}
   value: {{ .Release.Namespace }}/{{ include "sealcluster.fullname" . }}
-{{- end }}
 {{- if include "sealcluster.selfManaged" . }}
 {{- if and .Values.watch.namespaces (not (has .Release.Namespace .Values.watch.namespaces)) }}
 {{- fail (printf "watch.namespaces: add %s, which holds the SealCluster of the operator's own cluster" .Release.Namespace) }}

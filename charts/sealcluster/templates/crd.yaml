@@ -2449,6 +2449,11 @@ spec:
                 type: string
                 description: The cluster as a sealos Clusterfile, without secrets. If it has more than 262144 characters,
                   a comment replaces it.
+              operatorLease:
+                maxLength: 320
+                type: string
+                description: Lease that the operator who wrote this status renews, as NAMESPACE/NAME. Once it has expired,
+                  the status may be out of date.
               lastHandledRetryAt:
                 maxLength: 128
                 type: string

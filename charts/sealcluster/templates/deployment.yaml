@@ -24,7 +24,7 @@ spec:
       maxUnavailable: 0
       {{- end }}
     {{- else }}
-    # Stop the old operator before starting the new one: without a Lease, they would fence each other.
+    # Stop the old operator before starting the new one: they do not share, and would fence each other.
     type: Recreate
     {{- end }}
   revisionHistoryLimit: 3

@@ -1,4 +1,4 @@
-{{- if and .Values.rbac.create (include "sealcluster.replicated" .) }}
+{{- if .Values.rbac.create }}
 {{- $name := include "sealcluster.fullname" . }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -11,6 +11,10 @@ rules:
 - apiGroups: [sealcluster.io]
   resources: [sealclusters]
   verbs: [get, list, watch]
+- apiGroups: [coordination.k8s.io] # tells whether the operator runs
+  resources: [leases]
+  resourceNames: [{{ $name }}]
+  verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -115,6 +115,7 @@ class Reason(StrEnum):
     STATE_CONFLICT = "StateConflict"
     FENCED = "Fenced"
     NEEDS_COMMAND_LINE = "NeedsCommandLine"
+    NO_OPERATOR = "NoOperator"
 
     # ControlPlaneHealthy, EtcdHealthy
     CONTROL_PLANE_UNHEALTHY = "ControlPlaneUnhealthy"

@@ -517,6 +517,9 @@ class SealClusterStatus(StatusModel):
     clusterfile: Annotated[str, StringConstraints(max_length=MAX_CLUSTERFILE)] | None = None
     """The cluster as a sealos Clusterfile, without secrets. If it has more than 262144 characters, a comment replaces it."""
 
+    operator_lease: Annotated[str, StringConstraints(max_length=320)] | None = None
+    """Lease that the operator who wrote this status renews, as NAMESPACE/NAME. Once it has expired, the status may be out of date."""
+
     last_handled_retry_at: Annotated[str, StringConstraints(max_length=MAX_RETRY)] | None = None
     """Last value of the annotation sealcluster.io/retry that the operator has handled. A value of more than 128 characters is shortened and
     ends with its digest."""

@@ -16,6 +16,7 @@ from obstore.store import S3Store
 from yarl import URL
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import IN_INSECURE_SETTING, worded
 from sealcluster.backup.archive import encrypted, parse_recipients
 from sealcluster.core import backup_content
 from sealcluster.core.errors import SealError, TerminalError, TransientError
@@ -157,7 +158,7 @@ async def _check_endpoint(target: BackupTarget) -> None:
         raise TerminalError(
             f"connecting to {target.endpoint}: it does not use TLS",
             reason=Reason.BACKUP_FAILED,
-            remedy="use https://, or allow plain HTTP for this host in the operator's settings",
+            remedy=worded("use https://, or allow plain HTTP for this host {}", IN_INSECURE_SETTING),
         )
     addresses = {host}
     with suppress(OSError):  # the connection fails in the same way, and tells more

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import sys
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 import typer
@@ -28,23 +29,19 @@ class Context:
     common: CommonOptions
     program: str
     """Name by which the program was called: sealcluster or kubectl-seal."""
-    objects: dict[str, dict[str, Any] | None] = field(default_factory=dict)
-    """The SealClusters of self-managed clusters that this command has read, by name; None if that failed."""
 
-    def records(self, name: str | None, *, refresh: bool = True) -> Records:
+    def records(self, name: str | None) -> Records:
         """Returns the records of the named cluster, or of the only one. Raises TerminalError if there are several.
 
-        Those of a self-managed cluster are a copy. With `refresh`, it is brought up to date, once in a command.
+        Those of a self-managed cluster are a copy, which its manager brings up to date.
         """
-        from sealcluster.cli.state import handover  # noqa: PLC0415 - it loads the models, which `image` does without
         from sealcluster.cli.state.records import Records, choose_cluster  # noqa: PLC0415 - it loads the models, which `image` does without
 
-        records = Records(self.common.root, choose_cluster(self.common.root, name))
-        if refresh and records.name not in self.objects and handover.is_inside(records.directory):
-            from sealcluster.cli.self_managed import access  # noqa: PLC0415 - the client is slow to load; most commands need none
+        return Records(self.common.root, choose_cluster(self.common.root, name))
 
-            self.objects[records.name] = access.refresh(self, records)
-        return records
+    def timestamp(self) -> str:
+        """Returns the present time, as annotations and the Kubernetes API have it."""
+        return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(self.environment.now()))
 
     @contextmanager
     def spinner(self, text: str) -> Iterator[None]:

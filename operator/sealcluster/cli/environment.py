@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read_documents, unreadable
+from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.masking import current_mask
@@ -166,6 +167,20 @@ def registry_proxy(insecure_registries: Sequence[str]) -> tuple[str, tuple[str, 
 def default_kubeconfigs() -> list[Path]:
     """Returns the files that kubectl reads without --kubeconfig."""
     return [Path(p) for p in os.environ.get("KUBECONFIG", "").split(os.pathsep) if p] or [Path.home() / ".kube/config"]
+
+
+def selected_namespace(management: ManagementOptions) -> str:
+    """Returns the namespace of the kubeconfig's context, like kubectl without -n."""
+    context = management.context
+    for path in [management.kubeconfig] if management.kubeconfig else default_kubeconfigs():
+        if not path.is_file():
+            continue
+        config = read_kubeconfig(path)
+        context = context or config.get("current-context")
+        for entry in config.get("contexts") or ():
+            if entry.get("name") == context:
+                return str((entry.get("context") or {}).get("namespace") or "default")
+    return "default"
 
 
 def read_kubeconfig(path: Path) -> dict[str, Any]:

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import errno
 import logging
-import re
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import typer
@@ -14,7 +13,8 @@ import typer.core
 
 from sealcluster.api import InvalidSealCluster
 from sealcluster.api.conditions import Reason
-from sealcluster.cli import habits, log_files, remedies
+from sealcluster.api.remedies import on_command_line
+from sealcluster.cli import habits, log_files
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.core.masking import current_mask, own_mask
 
@@ -101,29 +101,6 @@ def _internal_error(error: Exception) -> typer.Exit:
     return typer.Exit(INTERNAL)
 
 
-def cli_remedy(remedy: str) -> str:
-    """Rewrites a remedy for a reader on the command line, with the terms in `remedies`."""
-    return remedies.with_flags(remedies.in_commands(remedy))
-
-
-_GOES_ON = re.compile(
-    r"(?:^|(?<=\.) )(?:SealCluster (?:retries|keeps retrying|resets the host and retries)|When the cause is gone, )[^.]*\."
-    r"|; the (?:step is retried by itself|request is retried)"
-)
-"""What remedies say about the operator, which never stops."""
-
-
-def remedy_after_stop(remedy: str, command: str = "the command again") -> str:
-    """Rewrites a remedy for a command that has ended: nothing is retried until somebody runs `command`."""
-    rest = _GOES_ON.sub("", remedy)
-    return remedy if rest == remedy else f"{rest.rstrip('.')}. Nothing is retried until you run {command}."
-
-
-def remedy_at_rest(cluster: str) -> Callable[[str], str]:
-    """Returns `cli_remedy` for a cluster in the state directory that neither a command nor an operator is working on."""
-    return lambda remedy: cli_remedy(remedy_after_stop(remedy, f"`sealcluster retry {cluster}`"))
-
-
 def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> None:
     """Prints a message to standard error, without secrets. The `output` of a failed step and the remedy follow it."""
     mask = current_mask()
@@ -131,4 +108,4 @@ def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> No
     for line in output:
         typer.echo(f"    {mask(line)}", err=True, file=sys.stderr)
     if remedy:
-        typer.echo(f"  remedy: {mask(cli_remedy(remedy))}", err=True, file=sys.stderr)
+        typer.echo(f"  remedy: {mask(on_command_line(remedy))}", err=True, file=sys.stderr)

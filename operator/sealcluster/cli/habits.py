@@ -21,6 +21,16 @@ COMMANDS = {
     **dict.fromkeys(("build", "images", "load", "pull", "push", "save", "tag"), _IMAGES),
 }
 
+_OF_AN_OPERATOR = {
+    "run": "to have an operator make the cluster, pipe `sealcluster gen` into `kubectl apply -f -`",
+    "gen": "pass it to kubectl, with this output",
+    "adopt": "pass it to kubectl, with the manifest that this command prints",
+    "edit": "a cluster of an outside operator is changed with `kubectl edit sealcluster`, or in Git",
+    "delete": "a cluster of an outside operator is deleted with `kubectl delete sealcluster`; spec.deletionPolicy decides on its hosts",
+    "take-back": "only a self-managed cluster can be taken back, and the state directory leads to it",
+}
+"""Why a command has no options for a management cluster."""
+
 _OPTIONS = {
     "-p": _PASSWORD,
     "--passwd": _PASSWORD,
@@ -39,6 +49,11 @@ _OPTIONS = {
     "run --force": "omit it: `run` asks nothing, and repeats only what has changed",
     "run -f": "to use a manifest, run `sealcluster apply -f FILE`; `run` needs no --force",
     "run --dry-run": "run `sealcluster gen` with the same arguments, then `sealcluster plan -f` on its output",
+    **{
+        f"{command} {option}": instead
+        for command, instead in _OF_AN_OPERATOR.items()
+        for option in ("-n", "--namespace", "--context", "--kubeconfig")
+    },
 }
 
 

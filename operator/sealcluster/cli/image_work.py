@@ -12,7 +12,8 @@ from typing import TypeVar
 import typer
 
 from sealcluster.api.built_in import OPERATOR, forms, own_version
-from sealcluster.cli import errors, remedies
+from sealcluster.api.remedies import on_command_line
+from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import network_settings
 from sealcluster.cli.errors import print_message
@@ -205,7 +206,7 @@ class ImageWork:
         if self.format is Format.TEXT:
             show(output.findings(findings))
         else:
-            emit({"sources": [{**asdict(finding), "remedy": remedies.in_commands(finding.remedy)} for finding in findings]}, self.format)
+            emit({"sources": [{**asdict(finding), "remedy": on_command_line(finding.remedy)} for finding in findings]}, self.format)
         raise typer.Exit(errors.BLOCKED if any(finding.problem for finding in findings) else 0)
 
     def _save(self, name: str, file: Path, images: Callable[[ImageService, BuildContext], Awaitable[Images]]) -> None:
@@ -237,7 +238,7 @@ class ImageWork:
         try:
             return self.context.environment.run(session())
         except ImageAuthFailed as error:
-            if "pullSecretRefs" in error.remedy:
+            if not error.from_mirror:
                 error.remedy = f"check the name, and put a login for the registry into {self.auth_file or _DOCKER_CONFIG} or --auth-file"
             raise
 

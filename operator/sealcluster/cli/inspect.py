@@ -3,65 +3,122 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
 
+from sealcluster.api import InvalidSealCluster, SealCluster, parse, validate_change
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.context import Context
 from sealcluster.cli.hosts.run_command import MAX_PARALLEL
 from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.input.request import Request, with_credentials
-from sealcluster.cli.reconcile import with_generation
+from sealcluster.cli.managers.base import Plan
+from sealcluster.cli.options import LoginOptions
+from sealcluster.cli.output import differences, plan_table
+from sealcluster.cli.reconcile import settings_for, with_generation
 from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection
+from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.ports import Management
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
+from sealcluster.engine.state_store import created_from
+from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.rules.adoption.conversion import hosts_to_compare, target, without_rewritten_parts
-from sealcluster.rules.adoption.differences import Difference
+from sealcluster.rules.adoption.differences import Difference, Outcome
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
+from sealcluster.rules.self_management import operator_entry
+from sealcluster.status.preflight_report import StoredReport, all_checks
 
 
-def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False, previews: bool = False) -> Report:
-    """Observes every host once. Credentials from options are used but not stored."""
+@dataclass(frozen=True)
+class Subject:
+    """A SealCluster with everything that is needed to observe it. Credentials from options are used but not stored."""
+
+    cluster: SealCluster
+    records: ReadOnlyManagement
+    settings: Settings
+    manager: ManagedBy = ManagedBy.COMMAND_LINE
+
+
+def from_records(context: Context, request: Request) -> Subject:
+    """Returns the subject for a cluster of the state directory, or for a new one."""
     records = Records(context.common.root, request.cluster.name)
     request = with_credentials(records, request)
     cluster = with_generation(records.applied_if_readable(), request.cluster)
-    settings = records.settings().updated(request.registries.insecure_registry, request.registries.registry_ca, request.registries.mirror)
-    management = ReadOnlyManagement(records.management, request.referenced)
+    return Subject(cluster, ReadOnlyManagement(records.management, request.referenced), settings_for(records, request.registries))
 
-    async def work() -> Report:
-        async with context.environment.connect(context.common.root, settings) as connections:
-            return await observe_once(desired_of(cluster), connections.ports(management), images=images, backups=backups, previews=previews)
 
-    hosts = len(cluster.spec.hosts)
+async def from_operator(records: Management, namespace: str, body: Mapping[str, Any] | None, request: Request) -> Subject:
+    """Returns the subject that the operator would have after `kubectl apply` of the request. `body` is the present object, if any."""
+    state, spec = (await records.load_state())[0], request.cluster.spec
+    if problems := type_errors(spec, state) or validate_change(await created_from(records, spec), spec):
+        raise InvalidSealCluster(problems)
+    if request.login != LoginOptions():
+        request = with_credentials(None, request)
+    present = body["metadata"] if body else {}
+    annotations = {**present.get("annotations", {}), **request.cluster.metadata.annotations}
+    metadata = request.cluster.metadata.model_copy(update={"namespace": namespace, "annotations": annotations})
+    before = parse({**body, "spec": state.accepted or body["spec"], "status": {}}) if body and state else None
+    cluster = with_generation(before, request.cluster.model_copy(update={"metadata": metadata}))
+    is_own = namespace == OPERATOR_NAMESPACE and operator_entry(spec) is not None
+    manager = ManagedBy.OWN_OPERATOR if is_own else ManagedBy.OUTSIDE_OPERATOR
+    return Subject(cluster, ReadOnlyManagement(records, request.referenced), settings_for(None, request.registries), manager)
+
+
+def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False, previews: bool = False) -> Report:
+    """Observes every host of a cluster in the state directory once."""
+    return context.environment.run(_observe(context, from_records(context, request), images=images, backups=backups, previews=previews))
+
+
+async def _observe(context: Context, subject: Subject, *, images: bool, backups: bool = False, previews: bool = False) -> Report:
+    hosts, desired = len(subject.cluster.spec.hosts), replace(desired_of(subject.cluster), managed_by=subject.manager)
     with context.spinner(f"checking {hosts} host{'s' if hosts != 1 else ''}{' and the cluster images' if images else ''}"):
-        return context.environment.run(work())
+        async with context.environment.connect(context.common.root, subject.settings) as connections:
+            return await observe_once(desired, connections.ports(subject.records), images=images, backups=backups, previews=previews)
 
 
-def compare(context: Context, request: Request, view: ClusterView) -> list[Difference]:
+async def checks_of(context: Context, subject: Subject) -> StoredReport:
+    """Runs every check on every host."""
+    return StoredReport(all_checks((await _observe(context, subject, images=False)).view), context.environment.now(), 0)
+
+
+async def plan_of(context: Context, subject: Subject) -> Plan:
+    """Returns what would be done on each host, and what a conversion would change there."""
+    report = await _observe(context, subject, images=True, previews=True)
+    found, steps = await _compare(context, subject, report.view), plan_table.steps(report)
+    stopping = [each for each in found if each.outcome is Outcome.STOPS]
+    remedies = dict.fromkeys(f"remedy for {each.change.name}: {each.remedy}" for each in stopping)
+    is_stalled = any(problem.terminal and (problem.cluster or not steps) for problem in report.problems)
+    return Plan(
+        lines=[*plan_table.lines(report), *differences.lines(found), *remedies],
+        document=plan_table.document(report) | ({"differences": differences.document(found)} if found else {}),
+        differs=bool(steps or report.problems),
+        blocked=bool(stopping) or is_stalled,
+    )
+
+
+async def _compare(context: Context, subject: Subject, view: ClusterView) -> list[Difference]:
     """Looks at the hosts that are still to be converted, and returns what would change on them."""
     hosts = hosts_to_compare(view)
     if not hosts:
         return []
-    records = Records(context.common.root, request.cluster.name)
-    request = with_credentials(records, request)
-    management = ReadOnlyManagement(records.management, request.referenced)
-
-    async def work() -> dict[str, HostInspection]:
-        resolve, slots = await target_resolver(request.cluster, management), asyncio.Semaphore(MAX_PARALLEL)
-        async with context.environment.connect(context.common.root, records.settings()) as connections:
-            ports = connections.ports(management)
+    resolve, slots = await target_resolver(subject.cluster, subject.records), asyncio.Semaphore(MAX_PARALLEL)
+    with context.spinner("comparing the hosts with the image"):
+        async with context.environment.connect(context.common.root, subject.settings) as connections:
+            ports = connections.ports(subject.records)
 
             async def inspect_host(host: HostView) -> tuple[str, HostInspection]:
                 assert host.spec is not None
                 async with slots:
                     return host.name, without_rewritten_parts(view, host, await ports.hosts.host(await resolve(host.spec)).inspect())
 
-            return dict(await asyncio.gather(*map(inspect_host, hosts)))
-
-    with context.spinner("comparing the hosts with the image"):
-        inspections = context.environment.run(work())
+            inspections = dict(await asyncio.gather(*map(inspect_host, hosts)))
     return ForeignCluster(inspections[hosts[0].name], inspections, view.now).differences(target(view))
 
 

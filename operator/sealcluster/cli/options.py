@@ -6,15 +6,17 @@ No secret is ever an argument: passwords and keys come from files or from a prom
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, fields
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
 from sealcluster.cli.input.parsers import parse_duration, parse_pairs
 from sealcluster.cli.input.pod_network import Network
+from sealcluster.core.errors import invalid_spec
 
 STATE_DIRECTORY = "~/.sealcluster"
 
@@ -197,7 +199,8 @@ class WaitOptions:
     """What a command waits for, and how long."""
 
     timeout: Annotated[
-        str | None, typer.Option(metavar="DURATION", help="Stop waiting after this time, such as 30m. The same command resumes.")
+        str | None,
+        typer.Option(metavar="DURATION", help="Stop waiting after this time, such as 30m. An outside operator is awaited only with it."),
     ] = None
     acknowledge_lost: Annotated[
         list[str] | None,
@@ -235,6 +238,18 @@ class ManagementOptions:
     def given(self) -> bool:
         """True if the user passed one of these options."""
         return any(value is not None for value in (self.kubeconfig, self.context, self.namespace))
+
+
+def given_options(*groups: Any) -> dict[str, object]:
+    """Returns the values of these groups of options, by the names that users type."""
+    return {f"--{field.name.replace('_', '-')}": getattr(group, field.name) for group in groups for field in fields(group)}
+
+
+def refuse_options(why: str, options: Mapping[str, object], remedy: str = "leave it out") -> None:
+    """Raises TerminalError for the first of these options that has a value. No option is ever ignored."""
+    for name, value in options.items():
+        if value:
+            raise invalid_spec(f"reading {name}: it has no effect here, because {why}", remedy)
 
 
 ClusterArgument = Annotated[

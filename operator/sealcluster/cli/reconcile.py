@@ -10,11 +10,11 @@ import typer
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
 from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
-from sealcluster.cli.errors import print_message, remedy_after_stop
+from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import mention_proxy
-from sealcluster.cli.input.own_operator import refuse_other_version
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.lost_records import former_cluster
@@ -34,9 +34,9 @@ from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
 from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.host_removal import what_is_left
-from sealcluster.rules.self_management import operator_entry, replaces_operator
+from sealcluster.rules.self_management import operator_entry
 from sealcluster.status.builder import History
-from sealcluster.status.conditions import moment, timestamp
+from sealcluster.status.display import Audience
 from sealcluster.status.preflight_report import all_checks, dumps
 
 STATUS_INTERVAL = 1.0
@@ -45,6 +45,7 @@ PREFLIGHT_INTERVAL = 10.0
 """The same for the preflight report, which is made of thousands of checks in a large cluster."""
 LAST_LINES = 20
 """Lines of a failed step's output with which a command ends."""
+_AFTER_STOP = Audience(ManagedBy.COMMAND_LINE, resume="the command again")
 
 
 def apply_request(
@@ -62,22 +63,15 @@ def apply_request(
     `acknowledged`: hosts that may leave with their data.
     """
     records = Records(context.common.root, request.cluster.name)
-    if _is_left_to_operator(context, command, records, request.cluster):
-        if acknowledged:
-            request = replace(request, cluster=_with_acknowledged_data(context, records, request.cluster, acknowledged))
-        raise typer.Exit(0 if _apply_inside(context, records, request, wait, output, stored) else errors.BLOCKED)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
-        if _is_outdated(context, records, before, request):
-            raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
-        validate_request(context, records, before, request.cluster)
-        _check_lost_hosts(context, records, request.cluster, wait)
+        _check(context, records, before, request, wait)
         cluster = _store(context, records, before, request)
         if acknowledged:
             cluster = _with_acknowledged_data(context, records, cluster, acknowledged)
         if command == "retry":
-            cluster = annotated(cluster, {RETRY_ANNOTATION: timestamp(moment(context.environment.now()))})
+            cluster = annotated(cluster, {RETRY_ANNOTATION: context.timestamp()})
         if command not in ("run", "retry"):  # a manifest has declared all of it
             records.settle()
         stored()
@@ -91,50 +85,29 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
         print_message("before you use the cluster in production, follow the checklist in docs/production.md")
     if not report.ready or operator_entry(report.view.spec) is None:
         raise typer.Exit(0 if report.ready else errors.BLOCKED)
-    from sealcluster.cli.self_managed import follow, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
+    from sealcluster.cli.self_managed import access, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     with cluster_lock.hold(records.directory, command):
         if context.environment.run(records.management.load_state())[0] != report.view.state:
             raise TransientError(f"handing over {records.name}: another command has just changed it", remedy="run the same command again")
         transfer.hand_over(context, records)
-    raise typer.Exit(0 if follow.follow(context, records, {}, wait.timeout_seconds, Format.TEXT) else errors.BLOCKED)
+    raise typer.Exit(access.remote_operator(context, records).follow({}, wait.timeout_seconds, Format.TEXT))
 
 
-def _is_left_to_operator(context: Context, command: str, records: Records, wanted: SealCluster) -> bool:
-    """Returns True if the operator inside the cluster does the work. First finishes a handover to it that was interrupted.
-
-    For another version of that operator, the cluster is taken back: only this package can assemble its image.
-    """
-    destination = handover.load(records.directory)
-    if destination is None or not destination.inside:
-        return False
-    from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
-
-    if replaces_operator(records.require_applied().spec, wanted.spec):
-        refuse_other_version(wanted.spec)
-        with cluster_lock.hold(records.directory, command):
-            transfer.take_back(context, records)
-        print_message(f"the command line manages {records.name} until its operator is updated")
-        return False
-    if not destination.complete:
-        with cluster_lock.hold(records.directory, command):
-            transfer.hand_over(context, records)
-    return True
-
-
-def _apply_inside(
-    context: Context, records: Records, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None]
-) -> bool:
-    """Checks the request, and passes it on to the operator inside the cluster. Returns True if that makes the cluster Ready."""
-    from sealcluster.cli.self_managed import changes  # noqa: PLC0415 - the client is slow to load; most commands need none
-
-    before = records.require_applied()
+def _check(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> None:
     if _is_outdated(context, records, before, request):
         raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
     validate_request(context, records, before, request.cluster)
-    _check_lost_hosts(context, records, request.cluster, wait)
+    check_lost_hosts(context, records, request.cluster, wait)
+
+
+def checked_request(context: Context, records: Records, request: Request, wait: WaitOptions, acknowledged: Sequence[str]) -> Request:
+    """Checks a request for the operator inside the cluster, stores its settings, and returns it as that operator needs it."""
+    _check(context, records, records.require_applied(), request, wait)
     records.store_settings(_settings(records, request))
-    return changes.change(context, records, with_credentials(records, request), wait, output, stored)
+    if acknowledged:
+        request = replace(request, cluster=_with_acknowledged_data(context, records, request.cluster, acknowledged))
+    return with_credentials(records, request)
 
 
 def converge_annotated(
@@ -144,11 +117,6 @@ def converge_annotated(
 
     `without`: lost hosts to remove from the spec first.
     """
-    if _is_left_to_operator(context, command, records, records.require_applied()):
-        from sealcluster.cli.self_managed import changes  # noqa: PLC0415 - the client is slow to load; most commands need none
-
-        _check_lost_hosts(context, records, records.require_applied(), wait)
-        raise typer.Exit(0 if changes.ask(context, records, annotations, wait) else errors.BLOCKED)
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         cluster = records.require_applied()  # another command may have changed it while this one asked the user
@@ -156,7 +124,7 @@ def converge_annotated(
         if without:
             spec = cluster.spec.model_copy(update={"hosts": tuple(host for host in cluster.spec.hosts if host.name not in without)})
             cluster = with_generation(cluster, cluster.model_copy(update={"spec": spec}))
-        _check_lost_hosts(context, records, cluster, wait)
+        check_lost_hosts(context, records, cluster, wait)
         if without:
             records.store_applied(cluster)
         report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
@@ -169,9 +137,9 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions, annota
     handover.refuse(records.directory, "deleting")
     with cluster_lock.hold(records.directory, "delete"):
         cluster = records.require_applied()  # another command may have changed it while this one asked the user
-        when = cluster.metadata.deletion_timestamp or timestamp(moment(context.environment.now()))
+        when = cluster.metadata.deletion_timestamp or context.timestamp()
         deleted = cluster.model_copy(update={"metadata": cluster.metadata.model_copy(update={"deletion_timestamp": when})})
-        _check_lost_hosts(context, records, deleted, wait)
+        check_lost_hosts(context, records, deleted, wait)
         deleted = _store(context, records, cluster, replace(request, cluster=deleted))
         state = context.environment.run(records.management.load_state())[0]
         report = _reconcile(context, records, annotated(deleted, annotations or {}), wait, Format.TEXT)
@@ -234,7 +202,7 @@ def _refuse_deleting(cluster: SealCluster) -> None:
         )
 
 
-def _check_lost_hosts(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions) -> None:
+def check_lost_hosts(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions) -> None:
     """Refuses an acknowledgement without effect. A host that is not on record may have been released by the same command before."""
     state = context.environment.run(records.management.load_state())[0] if wait.lost_hosts else None
     specs = {str(host.name): host for host in cluster.spec.hosts}
@@ -279,9 +247,9 @@ def _store(context: Context, records: Records, before: SealCluster | None, reque
     return cluster
 
 
-def settings_for(records: Records, options: RegistryOptions, *, afresh: bool) -> Settings:
+def settings_for(records: Records | None, options: RegistryOptions, *, afresh: bool = False) -> Settings:
     """Returns the registry settings with these options. `afresh`: without the stored ones."""
-    settings = Settings() if afresh else records.settings()
+    settings = Settings() if afresh or records is None else records.settings()
     return settings.updated(options.insecure_registry, options.registry_ca, options.mirror)
 
 
@@ -306,7 +274,7 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     if output is not Format.TEXT:
         emit(to_manifest(cluster, status), output)
     for problem in report.housekeeping_problems if report.ready or report.assessment.paused else ():
-        print_message(f"warning: {problem.message}", remedy_after_stop(problem.remedy))
+        print_message(f"warning: {problem.message}", _AFTER_STOP.remedy(problem.reason, problem.remedy))
     if report.ready and (names := without_snapshot(report.view)):
         print_message(
             f"warning: {', '.join(names)} {'has' if len(names) == 1 else 'have'} no snapshot of etcd",
@@ -375,4 +343,4 @@ def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
         return f"stopped: {message}{cause}", remedy, []
     more = sum(p.terminal for p in report.problems) - 1
     others = f" (and {more} more problem{'s' if more != 1 else ''}: see `sealcluster status`)" if more else ""
-    return f"stopped: {first.message}{others}", remedy_after_stop(first.remedy), last_output(report, first, LAST_LINES)
+    return f"stopped: {first.message}{others}", _AFTER_STOP.remedy(first.reason, first.remedy), last_output(report, first, LAST_LINES)

@@ -13,8 +13,8 @@ from sealcluster.api import SealCluster
 from sealcluster.api.conditions import Reason
 from sealcluster.backup.archive import Opened
 from sealcluster.cli.context import Context, show
+from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.state import cluster_lock, lost_control_plane, private_files
@@ -111,7 +111,7 @@ def _exists(records: Records, what: str) -> TerminalError:
 
 def to_management_cluster(context: Context, management: ManagementOptions, cluster: SealCluster, found: BackupRecords) -> None:
     """Writes the records to a namespace of a management cluster, where an operator takes the cluster over."""
-    namespace = management.namespace or managed_cluster.selected_namespace(management)
+    namespace = management.namespace or selected_namespace(management)
     name = str(cluster.metadata.name)
     parcel = Parcel(replace(found.state, from_backup=True), found.pki, found.kubeconfig or None, {}, manifest_of(found, rebuild=False))
 

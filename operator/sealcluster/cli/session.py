@@ -11,6 +11,7 @@ from dataclasses import replace
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster, validate_change
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.lost_records import former_cluster
 from sealcluster.cli.state.readonly import NoImages
 from sealcluster.core.errors import TerminalError, TransientError
@@ -43,7 +44,7 @@ def desired_of(cluster: SealCluster, lost: Mapping[str, str] | None = None) -> D
         annotations=annotations,
         labels=dict(meta.labels),
         retry=annotations.get(RETRY_ANNOTATION, ""),
-        keeps_annotations=False,
+        managed_by=ManagedBy.COMMAND_LINE,
     )
 
 

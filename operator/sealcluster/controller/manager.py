@@ -31,6 +31,8 @@ class Manager:
         own_cluster: tuple[str, str] | None = None,
     ) -> None:
         """`own_cluster`: namespace and name of the SealCluster of the cluster in which this operator runs."""
+        self.lease = ""
+        """The Lease that this operator renews, as NAMESPACE/NAME; empty if there is none. Set it before the first event."""
         self._own_cluster = own_cluster
         self._client = client
         self._adapters = adapters
@@ -103,6 +105,7 @@ class Manager:
                 self._gone,
                 inherited=inherited,
                 inside=key == self._own_cluster,
+                lease=self.lease,
             )
             self._reconcilers[key] = reconciler
         reconciler.update(body)

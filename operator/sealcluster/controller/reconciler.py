@@ -22,6 +22,7 @@ from sealcluster.api import (
 )
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.api.validation.immutable_fields import validate_change
 from sealcluster.api.validation.spec import validate
 from sealcluster.controller.finalizer import Body, Finalizer
@@ -79,7 +80,7 @@ class Reconciler:
     """Runs one task for the object with this UID, until the object is gone or `stop` is called. `gone` is called if the watch did not tell us.
 
     `inherited`: another operator has managed it until now. It may have been deleted without our notice, so it is read first.
-    `inside`: this operator runs in the cluster.
+    `inside`: this operator runs in the cluster. `lease`: the Lease that it renews, for the status.
     """
 
     def __init__(
@@ -94,6 +95,7 @@ class Reconciler:
         *,
         inherited: bool = False,
         inside: bool = False,
+        lease: str = "",
     ) -> None:
         meta = body["metadata"]
         self.namespace, self.name, self.uid = str(meta["namespace"]), str(meta["name"]), str(meta["uid"])
@@ -106,12 +108,13 @@ class Reconciler:
         self._gone = gone
         self._inherited = inherited
         self._inside = inside
+        self._lease = lease
         self._body: Body = body
         self._changed = asyncio.Event()
         self._management = KubeManagement(client, self.namespace, self.name)
         self._events = EventRecorder(client, adapters.clock, self.namespace, self.name, self.uid, instance)
         self._durations = durations
-        self._status = StatusReporter(body, self._events, adapters.clock, durations)
+        self._status = StatusReporter(body, self._events, adapters.clock, durations, lease)
         self._preflight = PreflightLog(self._management)
         self._finalizer = Finalizer(client, self.namespace, self.name, self.uid)
         self._engine: Engine | None = None
@@ -291,9 +294,8 @@ class Reconciler:
             before = now
             await self._adapters.clock.sleep(STAND_BY_SECONDS)
         log.warning("taking the cluster over again: nobody has worked on it for %g s", STAND_BY_SECONDS, extra=self._log_fields)
-        self._status = StatusReporter(
-            self._body, self._events, self._adapters.clock, self._durations
-        )  # continues from the other one's status
+        # It continues from the other one's status.
+        self._status = StatusReporter(self._body, self._events, self._adapters.clock, self._durations, self._lease)
         self._fenced, self._inherited = False, True
 
     async def _traces(self) -> tuple[str, Any] | None:
@@ -428,7 +430,7 @@ class Reconciler:
             labels=dict(meta.get("labels") or {}),
             retry=annotations.get(RETRY_ANNOTATION, ""),
             refused=refused,
-            inside=self._inside,
+            managed_by=ManagedBy.OWN_OPERATOR if self._inside else ManagedBy.OUTSIDE_OPERATOR,
         )
 
     def _start_engine(self, desired: Desired) -> None:

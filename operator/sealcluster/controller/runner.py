@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import signal
+import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -12,6 +13,7 @@ from typing import Any
 
 from sealcluster.api import GROUP, PLURAL, VERSION
 from sealcluster.controller.event_source import EventSource
+from sealcluster.controller.heartbeat import heartbeat
 from sealcluster.controller.logs import configure
 from sealcluster.controller.manager import Manager
 from sealcluster.controller.metrics import CONTENT_TYPE, Metrics
@@ -24,6 +26,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.engine import Report
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import NotFound
+from sealcluster.kube.lease import LeaseStore
 from sealcluster.kube.transport import Transport
 from sealcluster.ui.clusters import KubeReader
 from sealcluster.ui.server import Pages, Server
@@ -33,6 +36,8 @@ CRD_POLL = 5.0
 """Seconds between checks for the CRD."""
 RESTART_SECONDS = 5.0
 """Seconds until a watch that ended is restarted."""
+HEARTBEAT_TIMEOUT = 4.0
+"""Seconds for one request about that Lease. The last one must not hold up the end of the process."""
 
 ManagerFactory = Callable[[KubeClient], Manager]
 """Creates the manager. Called in the main event loop once the API server serves SealClusters."""
@@ -96,13 +101,16 @@ class Operator:
                 if not await self._wait_for_crd(client, stop):
                     return
                 if settings.lease is None:
-                    await self._manage(client, transport, stop)
+                    async with self._heartbeat(transport) as lease:
+                        await self._manage(client, transport, stop, lease)
                     return
                 stretch = 1 if settings.own_cluster is None else STRETCH_INSIDE
-                self._sharing = SharingThread(self._connect, settings.lease, settings.instance, self._assign, self._lost, stretch)
+                self._sharing = SharingThread(
+                    self._connect, settings.lease, settings.instance, self._assign, self._lost, stretch, settings.namespaces
+                )
                 async with self._sharing:
                     await _first(stop.wait(), self._sharing.join())
-                    if stop.is_set() or await self._manage(client, transport, stop):
+                    if stop.is_set() or await self._manage(client, transport, stop, "/".join(settings.lease)):
                         await self._sharing.leave()
         finally:
             await transport.close()
@@ -125,13 +133,25 @@ class Operator:
         finally:
             await connections.close()
 
+    @asynccontextmanager
+    async def _heartbeat(self, transport: Transport) -> AsyncIterator[str]:
+        """Renew the Lease of a single operator, if the settings name one. Yields its name; an empty one if there is none to rely on."""
+        settings = self._settings
+        if settings.heartbeat is None:
+            yield ""
+            return
+        store = LeaseStore(KubeClient(transport, timeout=HEARTBEAT_TIMEOUT, attempts=1), *settings.heartbeat, settings.namespaces)
+        async with heartbeat(store, settings.instance, time.time, self._not_ready) as is_renewed:
+            yield "/".join(settings.heartbeat) if is_renewed else ""
+
     async def _connect(self) -> Transport:
         kubeconfig = self._settings.kubeconfig
         return await Transport.from_file(kubeconfig) if kubeconfig else Transport.in_cluster()
 
-    async def _manage(self, client: KubeClient, transport: Transport, stop: asyncio.Event) -> bool:
-        """Manage SealClusters until `stop` is set. Returns True if all work has stopped."""
+    async def _manage(self, client: KubeClient, transport: Transport, stop: asyncio.Event, lease: str) -> bool:
+        """Manage SealClusters until `stop` is set. Returns True if all work has stopped. Their statuses name `lease`."""
         self._manager = self._factory(client)
+        self._manager.lease = lease
         self._manager.assign(self._shards)
         while await self._wait_for_crd(client, stop):
             self._source = EventSource(self._manager.on_event, transport.identity, self._settings.namespaces)

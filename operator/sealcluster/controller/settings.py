@@ -109,6 +109,8 @@ class Settings(BaseSettings):
     """Maximum time for a shutdown, in seconds. Must be less than the pod's terminationGracePeriodSeconds."""
     lease: Annotated[tuple[str, str] | None, _from_text(_namespaced)] = None
     """Lease in the management cluster, as ``NAMESPACE/NAME``. Operators with the same Lease share the clusters. Default: this one manages all."""
+    heartbeat: Annotated[tuple[str, str] | None, _from_text(_namespaced)] = None
+    """Lease that an operator without `lease` renews, as ``NAMESPACE/NAME``, so that readers can tell that it runs. Default: none."""
     own_cluster: Annotated[tuple[str, str] | None, _from_text(_namespaced)] = None
     """SealCluster of the cluster in which this operator runs, as ``NAMESPACE/NAME``. Default: none."""
     instance: str = Field(default_factory=socket.gethostname)

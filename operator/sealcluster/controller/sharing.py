@@ -21,7 +21,7 @@ from datetime import UTC, datetime
 
 from sealcluster.core.errors import SealError
 from sealcluster.kube.errors import Conflict
-from sealcluster.kube.lease import Lease, LeaseStore, Member
+from sealcluster.kube.lease import Lease, LeaseStore, Member, lease_time
 
 SHARDS = 60
 """Up to six operators can share them evenly. A release with another number must use another annotation (`kube/lease.py`): operators that
@@ -99,7 +99,7 @@ class Shares:
     def wait(self, now: float) -> float:
         """Seconds until this process may write the Lease, unless its holder renews it. Members never have to wait.
 
-        A holder that is no member does not know how to share, because it belongs to an earlier release.
+        A holder that is no member does not share: it is a single operator, or belongs to an earlier release.
         """
         holder = self.lease.holder
         if holder in self.lease.members or holder not in self._seen:
@@ -111,7 +111,7 @@ class Shares:
         others = self._others(now)
         free = ALL_SHARDS - self.busy - frozenset().union(*(member.shards for member in others.values()))
         missing = max(0, self._share(others) - len(self.busy))
-        text = date.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        text = lease_time(date)
         members = {**others, self.identity: Member(self.busy | frozenset(sorted(free)[:missing]), text)}
         renewed = replace(self.lease, seconds=LEASE_SECONDS * self._stretch, renewed=text, members=members)
         if self.lease.holder in members:
@@ -285,7 +285,7 @@ class Sharing:
             return RETRY_SECONDS
         self.problem = ""
         if pause and shares.lease.holder != before:
-            log.info("%s, of an earlier release, works on all SealClusters; standing by", shares.lease.holder)
+            log.info("%s, which does not share, works on all SealClusters; standing by", shares.lease.holder)
         return pause
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from typing import Any
 
 from sealcluster.controller.sharing import REQUEST_SECONDS, Sharing
@@ -27,7 +27,9 @@ class SharingThread:
         assign: Callable[[frozenset[int]], bool],
         lost: Callable[[str], None],
         stretch: int = 1,
+        watched: Sequence[str] = (),
     ) -> None:
+        self._watched = watched
         self._stretch = stretch
         self._connect = connect
         self._lease = lease
@@ -72,7 +74,9 @@ class SharingThread:
     async def _join(self) -> None:
         self._transport = await self._connect()
         client = KubeClient(self._transport, timeout=REQUEST_SECONDS * self._stretch, attempts=1)
-        self._sharing = Sharing(LeaseStore(client, *self._lease), self._instance, self._assign_in_main_loop, self._lost, self._stretch)
+        self._sharing = Sharing(
+            LeaseStore(client, *self._lease, self._watched), self._instance, self._assign_in_main_loop, self._lost, self._stretch
+        )
         await self._sharing.join()
 
     async def _assign_in_main_loop(self, shards: frozenset[int]) -> bool:

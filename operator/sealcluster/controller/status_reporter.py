@@ -32,7 +32,8 @@ log = logging.getLogger("sealcluster.controller")
 class StatusReporter:
     """Makes statuses and events from reports. `writer` must be set before the first one."""
 
-    def __init__(self, body: Mapping[str, Any], events: EventRecorder, clock: Clock, durations: PhaseDurations) -> None:
+    def __init__(self, body: Mapping[str, Any], events: EventRecorder, clock: Clock, durations: PhaseDurations, lease: str) -> None:
+        self._lease = lease
         self.writer: StatusWriter | None = None
         self._events = events
         self._clock = clock
@@ -70,6 +71,8 @@ class StatusReporter:
     def report(self, report: Report) -> None:
         """Take a report of the engine."""
         if self._resuming and report.only_pulls:
+            if (self._status.operator_lease or "") != self._lease:  # the former operator's Lease would make this one seem absent
+                self._offer(self._status)
             return
         self._resuming = False
         now = self._now()
@@ -135,6 +138,7 @@ class StatusReporter:
 
     def _offer(self, status: SealClusterStatus) -> None:
         assert self.writer is not None
+        status = status.model_copy(update={"operator_lease": self._lease or None})
         self.writer.offer(status.model_dump(mode="json", by_alias=True, exclude_none=True))
 
     def _now(self) -> datetime:

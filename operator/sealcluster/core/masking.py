@@ -15,6 +15,7 @@ from contextvars import ContextVar
 from urllib.parse import quote, unquote
 
 from sealcluster.api.reasons.catalog import CATALOGUE
+from sealcluster.api.remedies import in_both_wordings
 from sealcluster.core.errors import SealError
 from sealcluster.core.redact import MASK, MIN_LENGTH, Redactor, in_base64
 
@@ -75,7 +76,7 @@ class SecretMask:
 
     def error(self, error: SealError) -> SealError:
         """Mask an error in place, and return it. Its logs are the ends of longer ones, so they may begin inside a secret."""
-        error.message, error.remedy = self(error.message), self(error.remedy)
+        error.message, error.remedy = self(error.message), in_both_wordings(self, error.remedy)
         error.args = (error.message,)
         error.output, error.unit_log = self.log(error.output, cut=True), self.log(error.unit_log, cut=True)
         return error

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.deliveries import ImageUse, deliveries_of
@@ -123,10 +124,7 @@ class ObservedCluster:
     image_use: ImageUse | None = None
     """None until a registry has had something that the spec no longer has."""
     annotations: Mapping[str, str] = field(default_factory=dict)
-    keeps_annotations: bool = True
-    """See `Desired`."""
-    inside: bool = False
-    """See `Desired`."""
+    managed_by: ManagedBy = ManagedBy.OUTSIDE_OPERATOR
     labels: Mapping[str, str] = field(default_factory=dict)
     mask: SecretMask = field(default_factory=SecretMask, repr=False, compare=False)
     """Takes the cluster's secrets out of texts for people. Decisions are made on texts as they are."""
@@ -313,7 +311,12 @@ class ObservedCluster:
     @property
     def by_operator(self) -> bool:
         """True if an operator manages the cluster; False for the command line, where nothing runs between two commands."""
-        return self.keeps_annotations
+        return self.managed_by is not ManagedBy.COMMAND_LINE
+
+    @property
+    def inside(self) -> bool:
+        """True if the operator runs in this cluster, which also holds the records."""
+        return self.managed_by is ManagedBy.OWN_OPERATOR
 
     @property
     def adopted(self) -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Set as AbstractSet
 
+from sealcluster.api.remedies import written_for
 from sealcluster.core.errors import SealError, StateConflict
 from sealcluster.core.plan import Action
 from sealcluster.engine.async_utils import monotonic
@@ -79,6 +80,7 @@ class ActionResults:
         """Record and log a failure of the action. It is retried with exponential backoff."""
         ports = self._observer.ports
         error = self._observer.mask.error(error)
+        error.remedy = written_for(self._observer.desired.managed_by, error.remedy)
         previous = self._observer.failures.get(action.key)
         entry = failure(action, error, previous, ports.clock.now(), ports.random(), monotonic=monotonic())
         self._observer.failures[action.key] = entry

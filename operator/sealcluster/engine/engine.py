@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SealClusterSpec
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.errors import SealError
 from sealcluster.core.kept_images import Supplied
 from sealcluster.core.plan import Action, PhasePlan, Problem
@@ -86,7 +87,7 @@ class Engine:
         self._wanted = desired
         self._follows_running_spec = False
         """True while the observer has the spec that ran instead of the wanted one."""
-        self._was_retried = bool(desired.retry) and not desired.keeps_annotations
+        self._was_retried = bool(desired.retry) and desired.managed_by is ManagedBy.COMMAND_LINE
         """True once a person has asked this engine for a retry. An operator may have served its annotation long ago."""
         self._guard = RecordsGuard(self._observer)
         self._listener = listener

@@ -13,6 +13,7 @@ from pathlib import Path
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import retried, worded
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
@@ -327,7 +328,7 @@ def _job_error(host: str, job: Job, result: JobResult, reason: Reason) -> JobFai
     if result.disk_full:
         cause = "the disk is full"
         reason = Reason.DISK_FULL
-        remedy = "free disk space on the host; the step is retried by itself"
+        remedy = worded("free disk space on the host{}", retried("; the step is retried by itself"))
     else:
         cause = f"exit code {result.rc}"
         if line := decisive_line(result.log):

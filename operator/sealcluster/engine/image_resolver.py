@@ -9,6 +9,7 @@ from functools import partial
 
 from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, ClusterImage, SealClusterSpec
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import IMAGES, worded
 from sealcluster.core.builtin import collision, is_built_in, recipe_of
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.core.image_records import (
@@ -235,7 +236,7 @@ class ImageResolver:
                 f"{rootfs.ref} is Kubernetes {rootfs.version}, but the cluster runs {state.version}, "
                 f"and its control plane cannot go back: {why_not}",
                 reason=Reason.UPGRADE_NOT_SUPPORTED,
-                remedy=f"set the reference in spec.images to an image of {state.version} or newer",
+                remedy=worded("set the reference in {} to an image of {} or newer", IMAGES, state.version),
             )
         needed = minors_between(state.version, (), rootfs.version)
         if _has_recorded_ref(state, rootfs) and set(needed) <= state.upgrade_path.keys():

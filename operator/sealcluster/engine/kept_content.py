@@ -11,6 +11,7 @@ from pathlib import Path
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import worded
 from sealcluster.core import paths
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
@@ -114,7 +115,8 @@ class KeptContent:
             kind = TerminalError if isinstance(error, TerminalError) else TransientError
             return kind(f"no host has a good copy of {what}, and {error.message}", reason=error.reason, remedy=error.remedy)
         text = f"no host that answers has a good copy of {what}, and {error.message}"
-        return TransientError(text, reason=Reason.IMAGE_PULL_FAILED, remedy=f"bring {silent[0]} back, or {error.remedy or 'the source'}")
+        remedy = worded("bring {} back, or {}", silent[0], error.remedy or "the source")
+        return TransientError(text, reason=Reason.IMAGE_PULL_FAILED, remedy=remedy)
 
     async def _read_from_hosts(self, wanted: _Wanted) -> bool:
         """Put the first good copy that a host has into the store. Return False if there is none."""

@@ -222,8 +222,7 @@ class Knowledge:
             backups=self.backup_store.found,
             image_use=self.image_use,
             annotations=dict(self.desired.annotations),
-            keeps_annotations=self.desired.keeps_annotations,
-            inside=self.desired.inside,
+            managed_by=self.desired.managed_by,
             labels=dict(self.desired.labels),
             mask=self.mask,
         )

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Backups, Certs, Clock, Hosts, Images, Management, Workloads
 
@@ -25,10 +26,7 @@ class Desired:
     """Value of the retry annotation. A new value retries all failed actions at once."""
     refused: Problem | None = None
     """Why the object's newest spec was refused. `spec` is then the last accepted one."""
-    keeps_annotations: bool = True
-    """False for the command line, whose annotations last for one command: a missing one takes no request back."""
-    inside: bool = False
-    """True if the operator runs in this cluster, which also holds the records."""
+    managed_by: ManagedBy = ManagedBy.OUTSIDE_OPERATOR
 
 
 @dataclass(frozen=True, slots=True)

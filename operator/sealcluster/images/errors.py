@@ -48,6 +48,8 @@ class ImageAuthFailed(TerminalError):
     """The registry rejects the credentials or requires some."""
 
     default_reason = Reason.IMAGE_PULL_FAILED
+    from_mirror = False
+    """True if a download mirror has answered so. Its login is part of its URL."""
 
 
 class RegistryUntrusted(TerminalError):

@@ -9,12 +9,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+from sealcluster.api.remedies import IN_MIRROR_SETTING, worded
 from sealcluster.core.masking import logins_in_urls
 from sealcluster.images.errors import InvalidReference
 
 VARIABLE = "SEALCLUSTER_MIRROR"
-REMEDY = "name a mirror in the operator's setting SEALCLUSTER_MIRROR"
-"""Part of remedies. The command line replaces it by its option."""
+REMEDY = worded("name a mirror {}", IN_MIRROR_SETTING)
+"""Part of remedies."""
 
 NONE = "none"
 """The entry that names no source. It keeps upstream from being tried, as an archive does."""

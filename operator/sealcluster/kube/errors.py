@@ -19,6 +19,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import retried, worded
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 
 _LONGEST_MESSAGE = 1000
@@ -41,7 +42,7 @@ class Unavailable(TransientError):
         retry_after: float | None = None,
         causes: tuple[str, ...] = (),
     ) -> None:
-        super().__init__(message, remedy="check that the API server is reachable; the request is retried")
+        super().__init__(message, remedy=worded("check that the API server is reachable{}", retried("; the request is retried")))
         self.answered = answered
         self.retry_after = retry_after
         self.retryable = retryable

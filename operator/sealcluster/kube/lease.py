@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any
 
 from sealcluster.kube.client import KubeClient
@@ -13,6 +14,8 @@ from sealcluster.kube.resources import LEASES
 
 MEMBERS = "sealcluster.io/members"
 """Annotation with all operators that take part."""
+NAMESPACES = "sealcluster.io/namespaces"
+"""Annotation with the namespaces that they watch, with commas. Empty if they watch all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,12 +44,15 @@ class Lease:
     """By identity."""
     metadata: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
     """With the resourceVersion that was read. Empty: the Lease does not exist."""
+    namespaces: tuple[str, ...] = field(default=(), compare=False)
+    """Those that the operators watch; empty: all."""
 
 
 class LeaseStore:
-    """Reads and writes one Lease."""
+    """Reads and writes one Lease. `watched`: the namespaces that the writer watches; empty: all."""
 
-    def __init__(self, client: KubeClient, namespace: str, name: str) -> None:
+    def __init__(self, client: KubeClient, namespace: str, name: str, watched: Sequence[str] = ()) -> None:
+        self._watched = watched
         self._client = client
         self._namespace = namespace
         self._name = name
@@ -59,14 +65,15 @@ class LeaseStore:
         found = await self._client.find(LEASES, self._name, self._namespace)
         if found is None:
             return None
-        spec = found.get("spec") or {}
+        spec, annotations = found.get("spec") or {}, found["metadata"].get("annotations") or {}
         return Lease(
             holder=spec.get("holderIdentity") or "",
             seconds=spec.get("leaseDurationSeconds") or 0,
             acquired=spec.get("acquireTime"),
             renewed=spec.get("renewTime"),
             transitions=spec.get("leaseTransitions") or 0,
-            members=_parse((found["metadata"].get("annotations") or {}).get(MEMBERS, "")),
+            members=_parse(annotations.get(MEMBERS, "")),
+            namespaces=tuple(filter(None, annotations.get(NAMESPACES, "").split(","))),
             metadata=found["metadata"],
         )
 
@@ -83,7 +90,7 @@ class LeaseStore:
             "leaseTransitions": lease.transitions,
         }
         members = {name: {"renewed": member.renewed, "shards": sorted(member.shards)} for name, member in sorted(lease.members.items())}
-        annotations = {**(lease.metadata.get("annotations") or {}), MEMBERS: json.dumps(members)}
+        annotations = {**(lease.metadata.get("annotations") or {}), MEMBERS: json.dumps(members), NAMESPACES: ",".join(self._watched)}
         metadata = {**lease.metadata, "name": self._name, "namespace": self._namespace, "annotations": annotations}
         try:
             await self._client.replace(LEASES, {"metadata": metadata, "spec": spec}, self._namespace)
@@ -91,6 +98,11 @@ class LeaseStore:
             if error.status == 422 and not lease.metadata:  # it exists meanwhile, so a resourceVersion is required
                 raise Conflict(error.message, exists=True) from error
             raise
+
+
+def lease_time(date: datetime) -> str:
+    """Return a time in UTC as a Lease holds it."""
+    return date.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
 def _parse(text: str) -> dict[str, Member]:

@@ -390,13 +390,13 @@ class ApplicationImages(Phase):
         applied = provisioning(plan.without_housekeeping(), "not all of the images' commands have succeeded yet")
         is_all_applied = not plan.problems and 0 < plan.total <= plan.done
         if is_all_applied:
-            unready = _first_unready_add_on(view)
+            unready = unready_add_on(view)
             if unready is not None:
                 return {ConditionType.GUESTS_APPLIED: unready}
         return {ConditionType.GUESTS_APPLIED: applied}
 
 
-def _first_unready_add_on(view: ClusterView) -> ConditionValue | None:
+def unready_add_on(view: ClusterView) -> ConditionValue | None:
     """Return a false condition that names the first degraded add-on, or else the first starting one."""
     verdicts = {image.name: judge_add_on(view, image) for image in view.applications if is_add_on(view.spec, image)}
     reasons = {AddOnState.DEGRADED: Reason.ADD_ON_UNHEALTHY, AddOnState.STARTING: Reason.PROVISIONING}

@@ -41,6 +41,7 @@ from sealcluster.rules.certificates import (
     retiring,
     successor_digest,
 )
+from sealcluster.rules.commands import request_command
 from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
@@ -105,11 +106,9 @@ class ReplaceAuthorities(Phase):
 
     def _awaiting_approval(self, view: ClusterView) -> Problem:
         """Return the problem that asks a person to approve the removal of the former CAs."""
-        annotation = f"{RETIRE_AUTHORITIES_ANNOTATION}={view.state.rotation.request}"
-        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
+        command = request_command(view, RETIRE_AUTHORITIES_ANNOTATION, view.state.rotation.request)
         text = "the former certificate authorities are still accepted, with every kubeconfig that was copied before their replacement"
-        alternative = "without an operator: sealcluster rotate-authorities --retire"
-        remedy = f"once people and tools have the new kubeconfig, run: {command}; {alternative}"
+        remedy = f"once people and tools have the new kubeconfig, run: {command}"
         return Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
 
     def _renew_kubelets(self, view: ClusterView, hosts: list[HostView], unrenewed: str | None) -> Iterator[Action]:

@@ -17,6 +17,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import IMAGES, worded
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
@@ -279,7 +280,7 @@ class Rollout(Phase):
         for name in sorted(view.updates.ahead):
             running = view.version_of(view.hosts[name])
             text = f"{name} already runs {running}, and its control plane cannot go back to {view.version}: {why_not}"
-            remedy = f"set spec.images to an image of {running} or newer"
+            remedy = worded("set {} to an image of {} or newer", IMAGES, running)
             yield Problem(Reason.UPGRADE_NOT_SUPPORTED, text, name, self.name, remedy, cluster=True)
 
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:

@@ -22,6 +22,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
+from sealcluster.rules.commands import request_command
 
 AUTHORITIES = "authorities"
 ENCRYPTION = "encryption"
@@ -279,17 +280,13 @@ def _take_over_id(view: ClusterView) -> str:
 
 def _take_over_remedy(view: ClusterView, take_over_id: str) -> str:
     """Return the remedy for outdated records."""
-    annotation = f"{TAKE_OVER_ANNOTATION}={take_over_id}"
-    command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
+    command = request_command(view, TAKE_OVER_ANNOTATION, take_over_id)
     if view.inside:
         return (
             "if the command line has taken the cluster back, let it finish and hand it over: "
             f"sealcluster retry {view.name}; if its records are lost, apply the newest manifest, then: {command}"
         )
-    return (
-        "unless another manager is the right one, apply the newest manifest, then take the cluster over with the "
-        f"hosts' keys: {command}; without an operator: sealcluster take-over {view.name}"
-    )
+    return f"unless another manager is the right one, apply the newest manifest, then take the cluster over with the hosts' keys: {command}"
 
 
 # --- new generations -------------------------------------------------------------------------------------------------

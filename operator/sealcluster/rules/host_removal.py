@@ -14,6 +14,7 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.commands import loss_command, removal_commands
 
 REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}", Stops.MEMBER)
 
@@ -203,7 +204,7 @@ def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
         machine_id = host.facts.machine_id if host.facts is not None else "?"
         why = f"another machine (machine-id {machine_id}) answers there"
         needs_person = True
-    remedy = f"bring it back to have it cleaned or, if it is lost for good: {acknowledge_command(view, host)}"
+    remedy = f"bring it back to have it cleaned or, if it is lost for good: {loss_command(view, acknowledgement(view, host))}"
     if host.spec is None:
         if_moved = "if it has another address now, put it into spec.hosts with that address until it answers"
         remedy = f"{if_moved}; else {remedy}"
@@ -217,8 +218,8 @@ def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
     )
 
 
-def acknowledge_command(view: ClusterView, *hosts: HostView) -> str:
-    """Return the kubectl command that acknowledges the loss of these hosts.
+def acknowledgement(view: ClusterView, *hosts: HostView) -> str:
+    """Return the value that acknowledges the loss of these hosts.
 
     It keeps the earlier acknowledgements of hosts that are not removed yet.
     """
@@ -227,17 +228,12 @@ def acknowledge_command(view: ClusterView, *hosts: HostView) -> str:
         if host in hosts or acknowledged(view, host):
             machine_id = host.entry.machine_id if host.entry else "?"
             values.append(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, f"{host.name}={machine_id}"))
-    annotation = f"{ACKNOWLEDGE_LOST_ANNOTATION}={','.join(values)}"
-    return f"kubectl annotate sealcluster {view.name} {annotation} -n {view.namespace} --overwrite"
+    return ",".join(values)
 
 
 def down_host_remedy(view: ClusterView, host: HostView) -> str:
     """Return the remedy for a host of the spec that is down: bring it back, or remove it with the given commands."""
-    index = next(index for index, listed in enumerate(view.spec.hosts) if listed.name == host.name)
-    path = f"/spec/hosts/{index}"
-    patch = f'[{{"op":"test","path":"{path}/name","value":"{host.name}"}},{{"op":"remove","path":"{path}"}}]'
-    remove = f"kubectl patch sealcluster {view.name} -n {view.namespace} --type=json -p '{patch}'"
-    commands = f"{remove} && {acknowledge_command(view, host)}"
+    commands = removal_commands(view, host.name, acknowledgement(view, host))
     return f"bring {host.name} back or, if it is lost for good, remove it from spec.hosts: {commands}"
 
 

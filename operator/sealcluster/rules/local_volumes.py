@@ -16,6 +16,7 @@ from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.volumes import LocalVolume
+from sealcluster.rules.commands import request_command
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
@@ -75,8 +76,7 @@ def missing_acknowledgement(view: ClusterView, host: HostView, phase: str) -> Pr
     if any(_host_of(text) == host.name for text in acknowledgements):
         return None
     value = ",".join((*acknowledgements, unused_value(view.state, ACKNOWLEDGE_DATA_ANNOTATION, host.name)))
-    annotation = f"{ACKNOWLEDGE_DATA_ANNOTATION}={value}"
-    command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
+    command = request_command(view, ACKNOWLEDGE_DATA_ANNOTATION, value)
     to_keep_data = "move the data and delete the claims, or put its entry in spec.hosts back"
     return Problem(
         Reason.DATA_NEEDS_ACKNOWLEDGEMENT,

@@ -8,6 +8,7 @@ import re
 import asyncssh
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import LOGIN_SECRET, SSH_USER, SUDO_SECRET, worded
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.ports import Credentials
 
@@ -40,7 +41,7 @@ def login_failure(host: str, where: str, credentials: Credentials, error: Except
             f"logging in to host {host} at {where} as {credentials.user}: the host refused all keys that it allows to be tried",
             reason=Reason.AUTHENTICATION_FAILED,
             host=host,
-            remedy="check the login name (spec.ssh.user), and name the right key: in the credentials Secret, or as IdentityFile",
+            remedy=worded("check the login name ({}), and name the right key: in the {}, or as IdentityFile", SSH_USER, LOGIN_SECRET),
         )
     if proxied and isinstance(error, asyncssh.ConnectionLost | OSError):
         return TransientError(
@@ -56,7 +57,11 @@ def login_failure(host: str, where: str, credentials: Credentials, error: Except
             f"logging in to host {host} at {where} as {credentials.user}: permission denied ({' and '.join(offered)} offered)",
             reason=Reason.AUTHENTICATION_FAILED,
             host=host,
-            remedy="check the login name (spec.ssh.user), the key or password in the credentials Secret, and the user's authorized_keys on the host",
+            remedy=worded(
+                "check the login name ({}), the key or password in the {}, and the user's authorized_keys on the host",
+                SSH_USER,
+                LOGIN_SECRET,
+            ),
         )
     if isinstance(error, TimeoutError):
         return unreachable(host, where, "connection timed out")
@@ -92,7 +97,7 @@ def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
             host=host,
             exit_code=rc,
             output=output,
-            remedy=f"install sudo and allow {user} to use it, or log in as root (spec.ssh.user)",
+            remedy=worded("install sudo and allow {} to use it, or log in as root ({})", user, SSH_USER),
         )
     return TerminalError(
         f"becoming root on host {host}: sudo refused user {user}: {output or f'exit code {rc}'}",
@@ -100,7 +105,7 @@ def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
         host=host,
         exit_code=rc,
         output=output,
-        remedy=f"allow {user} to run /bin/sh with sudo; if sudo asks for a password, set become-password in the credentials Secret",
+        remedy=worded("allow {} to run /bin/sh with sudo; if sudo asks for a password, set become-password in the {}", user, SUDO_SECRET),
     )
 
 
@@ -116,7 +121,7 @@ def other_user_wanted(host: str, user: str, rc: int, output: str) -> TerminalErr
         host=host,
         exit_code=rc,
         output=output,
-        remedy=f"log in as {wanted} (spec.ssh.user)",
+        remedy=worded("log in as {} ({})", wanted, SSH_USER),
     )
 
 

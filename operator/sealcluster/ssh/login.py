@@ -11,6 +11,7 @@ from typing import Any
 import asyncssh
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import LOGIN_SECRET, PASSPHRASE_SECRET, worded
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Credentials
 from sealcluster.ssh.key_choice import offers
@@ -34,7 +35,7 @@ def login_options(host: str, credentials: Credentials) -> dict[str, Any]:
             f"logging in to host {host}: the credentials contain neither a private key nor a password",
             reason=Reason.AUTHENTICATION_FAILED,
             host=host,
-            remedy="add the key ssh-privatekey or password to the credentials Secret",
+            remedy=worded("add the key ssh-privatekey or password to the {}", LOGIN_SECRET),
         )
     return {
         "username": credentials.user,
@@ -126,5 +127,5 @@ def _unreadable(host: str, cause: str) -> TerminalError:
         f"reading the private key for host {host}: {cause}",
         reason=Reason.AUTHENTICATION_FAILED,
         host=host,
-        remedy="check ssh-privatekey, passphrase and ssh-certificate in the credentials Secret",
+        remedy=worded("check ssh-privatekey, passphrase and ssh-certificate in the {}", PASSPHRASE_SECRET),
     )

@@ -8,6 +8,7 @@ from __future__ import annotations
 import hashlib
 import math
 from collections.abc import Iterable
+from dataclasses import replace
 from datetime import datetime
 
 from sealcluster.api import (
@@ -29,6 +30,7 @@ from sealcluster.api import (
 )
 from sealcluster.api import Failure as FailureStatus
 from sealcluster.api.reasons.catalog import CATALOGUE
+from sealcluster.api.remedies import written_for
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
@@ -236,7 +238,8 @@ def _failure(report: Report) -> FailureStatus | None:
     failures = report.view.failures.values()
     if failures:
         last = max(failures, key=lambda f: f.time)
-        status = _problem(last.problem, last.step, last.time)
+        remedy = written_for(report.view.managed_by, last.problem.remedy or CATALOGUE[last.problem.reason].remedy)
+        status = _problem(replace(last.problem, remedy=remedy), last.step, last.time)
         details = {
             "exit_code": None if last.exit_code is None else max(-INT32, min(last.exit_code, INT32)),
             "output": last.output[-8000:] or None,
@@ -254,7 +257,7 @@ def _problem(problem: Problem, step: str, time: float) -> FailureStatus:
         step=shorten(step, SHORT),
         reason=str(reason),
         message=shorten(problem.message, 2048),
-        remedy=shorten(problem.remedy or CATALOGUE[reason].remedy, 1024) or None,
+        remedy=shorten(problem.remedy, 1024) or None,
         time=timestamp(moment(time)),
     )
 

@@ -8,7 +8,12 @@ from enum import StrEnum
 from sealcluster.api import CATALOGUE, HostState, SealClusterStatus
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.hosts import Host
-from sealcluster.api.status import Condition, ConditionStatus, Failure, HostStatus, PlanStep
+from sealcluster.api.remedies import ManagedBy, is_retried, written_for
+from sealcluster.api.status import Condition, ConditionStatus, HostStatus, PlanStep
+from sealcluster.core.conditions import ConditionValue
+from sealcluster.core.presence import Presence
+from sealcluster.status.conditions import moment, parse_time, phase_word, set_conditions
+from sealcluster.status.outcome import is_ready
 
 STOPPED = (HostState.FAILED, HostState.UNREACHABLE, HostState.EXCLUDED)
 """States in which the steps of a host do not run."""
@@ -99,11 +104,37 @@ def planned(step: PlanStep) -> str:
     return f"{step.what}: {step.why}" if step.why else step.what
 
 
-def remedy_of(reason: str | None) -> str:
-    """The remedy for a reason; empty if there is none, or if a newer operator reported it."""
-    return CATALOGUE[Reason(reason)].remedy if reason in set(Reason) else ""
+@dataclass(frozen=True, slots=True)
+class Audience:
+    """Those who read the remedies of a cluster."""
+
+    manager: ManagedBy = ManagedBy.OUTSIDE_OPERATOR
+    resume: str = ""
+    """The command that somebody must run before anything is retried; empty while a command or an operator is at work."""
+
+    def remedy(self, reason: str | None, given: str | None = None) -> str:
+        """Return the given remedy, or else that of the reason. A reason that only a newer operator knows has none."""
+        general = CATALOGUE[Reason(reason)].remedy if reason in set(Reason) else ""
+        text = written_for(self.manager, given or general)
+        if self.resume and is_retried(general):
+            return f"{text.rstrip('.')}. Nothing is retried until you run {self.resume}."
+        return text
 
 
-def failure_remedy(failure: Failure) -> str:
-    """What can be done about a failure."""
-    return failure.remedy or remedy_of(failure.reason)
+def without_operator(status: SealClusterStatus, presence: Presence, *, is_observed: bool = False) -> SealClusterStatus:
+    """Return the status as people and scripts must see it: if no operator holds the cluster, it is Stalled and never Ready.
+
+    `is_observed`: the reader has made the status from the hosts, so a fault that it names is one of the present.
+    """
+    if not presence.is_absent:
+        return status
+    values = {
+        ConditionType.STALLED: ConditionValue.true(Reason.NO_OPERATOR, f"{presence.message}; {presence.remedy}"),
+        ConditionType.RECONCILING: ConditionValue.false(),
+    }
+    if is_ready(status) or not is_observed:
+        values[ConditionType.READY] = ConditionValue.unknown(Reason.NO_OPERATOR, "no operator looks after the cluster")
+    # Nobody has recorded when the operator went. The newest time in the status keeps the result the same for the same input.
+    times = filter(None, (parse_time(condition.last_transition_time) for condition in status.conditions))
+    conditions = set_conditions(status.conditions, values, max(status.observed_generation, 0), max(times, default=moment(0)))
+    return status.model_copy(update={"conditions": conditions, "phase": phase_word(conditions)})

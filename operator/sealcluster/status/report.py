@@ -12,6 +12,7 @@ from functools import cached_property
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
+from sealcluster.api.remedies import written_for
 from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.host_view import HostView
@@ -21,6 +22,7 @@ from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases import Phase
+from sealcluster.phases.application_images import unready_add_on
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
@@ -144,8 +146,8 @@ def make_report(
 ) -> Report:
     """Judge one pass. `settling`: something changed a moment ago, so an unhealthy node may only be starting. `overdue`: what waited too long."""
     known = all_problems(view, plans)
-    found = (*(p for p in known if not p.housekeeping), *(_with_remedy(p) for p in overdue))
-    problems = (_with_remedy(view.refused), *found) if view.refused else found
+    found = (*(p for p in known if not p.housekeeping), *(_with_remedy(view, p) for p in overdue))
+    problems = (_with_remedy(view, view.refused), *found) if view.refused else found
     finished = not running and all(not p.actions for p in plans.values())
     applied = finished and all(_only_down(view, p) for p in problems) and not view.deleting
     details = _details(view, phases, plans, problems)
@@ -216,11 +218,12 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]
     found += [f.problem for f in view.failures.values()]
-    return tuple(dict.fromkeys(_with_remedy(p) for p in found))
+    return tuple(dict.fromkeys(_with_remedy(view, p) for p in found))
 
 
-def _with_remedy(problem: Problem) -> Problem:
-    return replace(problem, remedy=problem.remedy or CATALOGUE[problem.reason].remedy)
+def _with_remedy(view: ClusterView, problem: Problem) -> Problem:
+    """Return the problem with its own remedy or that of its reason, written for the cluster's manager."""
+    return replace(problem, remedy=written_for(view.managed_by, problem.remedy or CATALOGUE[problem.reason].remedy))
 
 
 def _step(phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], running: Mapping[str, Action]) -> Step | None:
@@ -319,7 +322,7 @@ def _unhealthy(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
     kind = first_failing(details, (kind for kind in HEALTH if kind is not C.SPEC_VALID))
     if kind is C.NETWORK_HEALTHY:
         return f"the pod network: {view.network.doubt}"
-    if kind is C.GUESTS_APPLIED and details[kind].message.startswith("the add-on "):
+    if kind is C.GUESTS_APPLIED and unready_add_on(view) == details[kind]:
         return details[kind].message
     return "" if kind is None else f"the condition {kind.value}"
 

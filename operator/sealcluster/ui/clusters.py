@@ -9,8 +9,10 @@ from typing import Any, Protocol
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.evidence import Evidence
+from sealcluster.core.presence import Presence
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.presence import PresenceReader
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.ui.view import Cluster
 
@@ -77,6 +79,7 @@ class KubeReader:
         self._problem: SealError | None = None
         self._due = float("-inf")
         self._reading = asyncio.Lock()
+        self._presence = PresenceReader(time.time)
 
     async def clusters(self) -> VisibleClusters:
         """All SealClusters, as they were at most some seconds ago. Raises SealError if the last read failed."""
@@ -84,12 +87,13 @@ class KubeReader:
             start = time.monotonic()
             if start >= self._due:
                 try:
-                    self._snapshot = self._snapshot.updated([_cluster(body) async for body in self._bodies()])
+                    bodies = [body async for body in self._bodies()]
+                    reading_took = time.monotonic() - start  # a Lease that seems to have expired is watched for some seconds
+                    self._snapshot = self._snapshot.updated(map(cluster_of, bodies, await self._presence.of_all(self._client, bodies)))
                     self._problem = None
                 except SealError as error:
-                    self._problem = error
-                end = time.monotonic()
-                self._due = end + max(READ_INTERVAL, (end - start) / MAX_READ_SHARE)
+                    self._problem, reading_took = error, time.monotonic() - start
+                self._due = time.monotonic() + max(READ_INTERVAL, reading_took / MAX_READ_SHARE)
             if self._problem is not None:
                 raise self._problem.with_traceback(None)
             return self._snapshot
@@ -108,7 +112,8 @@ class KubeReader:
         return await KubeManagement(self._client, cluster.namespace, cluster.name).load_preflight()
 
 
-def _cluster(body: Mapping[str, Any]) -> Cluster:
-    metadata = body["metadata"]
-    version = f"{metadata['uid']}/{metadata['resourceVersion']}"
-    return Cluster(metadata["namespace"], metadata["name"], version, {"spec": body["spec"], "status": body.get("status")})
+def cluster_of(body: Mapping[str, Any], presence: Presence) -> Cluster:
+    """Return a SealCluster of a management cluster as the page shows it."""
+    metadata, shown = body["metadata"], {"spec": body["spec"], "status": body.get("status")}
+    version = f"{metadata['uid']}/{metadata['resourceVersion']}/{presence.message}"
+    return Cluster(metadata["namespace"], metadata["name"], version, shown, presence=presence)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
@@ -17,7 +17,8 @@ from sealcluster.api.hosts import Host
 from sealcluster.api.network import Endpoint, Registry
 from sealcluster.api.roles import Role
 from sealcluster.api.status import Condition, Failure
-from sealcluster.status.display import HostRow, Tone, condition_tone, explanation, failure_remedy, host_row, host_tone, planned, remedy_of
+from sealcluster.core.presence import Presence
+from sealcluster.status.display import Audience, HostRow, Tone, condition_tone, explanation, host_row, host_tone, planned, without_operator
 from sealcluster.ui import charts
 
 PHASES = {"Ready": Tone.GOOD, "Degraded": Tone.BAD, "Stalled": Tone.BAD, "Paused": Tone.WARNING, "": Tone.UNKNOWN}
@@ -83,14 +84,14 @@ class Cluster:
     """Time of the last observation, if nobody observes the cluster now. None: an operator or a command does."""
     note: str = ""
     """An additional message for the viewer."""
-    rewrite: Callable[[str], str] = str
-    """Rewrites a remedy for the way in which the cluster is managed."""
+    audience: Audience = Audience()  # noqa: RUF009 - it is frozen
+    presence: Presence = Presence()  # noqa: RUF009 - it is frozen
 
     @cached_property
     def _parsed(self) -> tuple[dict[str, Host], SealClusterStatus, str]:
         try:
             specs = {entry["name"]: Host.model_validate(entry) for entry in self.body["spec"]["hosts"]}
-            return specs, SealClusterStatus.model_validate(self.body.get("status") or {}), ""
+            return specs, without_operator(SealClusterStatus.model_validate(self.body.get("status") or {}), self.presence), ""
         except (ValidationError, KeyError, TypeError) as error:
             return {}, SealClusterStatus(), f"this release cannot read the object ({type(error).__name__})"
 
@@ -120,6 +121,8 @@ class Cluster:
     @property
     def headline(self) -> str:
         """The progress, and what the condition Ready says beyond it."""
+        if self.presence.is_absent:
+            return f"{self.presence.message}; {self.presence.remedy}. The rest of this page may no longer be true"
         progress = self.status.progress.message if self.status.progress else ""
         if progress and self.observed:
             progress = f"stopped while {progress}"
@@ -178,7 +181,7 @@ class Cluster:
             if host.reason:
                 by_reason.setdefault(host.reason, []).append(host.name)
                 messages.setdefault(host.reason, host.message or "")
-        return [HostProblem(reason, messages[reason], _some(hosts), self.rewrite(remedy_of(reason))) for reason, hosts in by_reason.items()]
+        return [HostProblem(reason, messages[reason], _some(hosts), self.audience.remedy(reason)) for reason, hosts in by_reason.items()]
 
     @property
     def failure(self) -> Failure | None:
@@ -186,7 +189,7 @@ class Cluster:
         failure = self.status.last_failure
         if failure is None or (not failure.output and failure.reason in {problem.reason for problem in self.problems}):
             return None
-        return failure.model_copy(update={"remedy": self.rewrite(failure_remedy(failure))})
+        return failure.model_copy(update={"remedy": self.audience.remedy(failure.reason, failure.remedy)})
 
     @property
     def steps(self) -> list[tuple[str, str, bool]]:

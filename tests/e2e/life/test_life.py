@@ -253,7 +253,7 @@ def test_upgrade_from_a_bundle_with_the_documented_gate_loses_no_confirmed_row(l
         upgrade = pool.submit(life.edit, newer, rollout={"gates": [documented_gate()]})
         wait_for("the gate to hold a drain", lambda: upgrade.done() or waits_for_the_gate(life), 3000, every=10)
         held = not upgrade.done()
-        upgrade.result()
+        assert "waiting for spec.rollout.gates" in upgrade.result(), "the command has never named the gate"
     print(f"{outcomes.count(True)} rows were confirmed, and {outcomes.count(False)} refused")  # noqa: T201 - for people
     assert life.versions() == {KUBERNETES}
     assert held, "the status has never named the gate"

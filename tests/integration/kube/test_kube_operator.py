@@ -1,6 +1,7 @@
 """The operator around its manager: kopf on a real API server, restarts, probes, and what kopf leaves in the object."""
 
 import asyncio
+import time
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
@@ -26,6 +27,7 @@ from sealcluster.engine import Report
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict
 from sealcluster.kube.lease import Lease, LeaseStore
+from sealcluster.kube.presence import PresenceReader
 from sealcluster.kube.resources import LEASES, SEALCLUSTERS
 from sealcluster.kube.transport import Transport
 
@@ -81,11 +83,11 @@ class Recorder(Manager):
 
 
 @asynccontextmanager
-async def operator(plane: Plane, *namespaces: str, lease: tuple[str, str] | None = None) -> AsyncIterator[tuple[Recorder, Operator]]:
+async def operator(plane: Plane, *namespaces: str, **leases: tuple[str, str]) -> AsyncIterator[tuple[Recorder, Operator]]:
     recorder = Recorder()
 
     settings = Settings(
-        kubeconfig=plane.kubeconfig, namespaces=namespaces, listen_address="127.0.0.1", listen_port=0, exit_seconds=20, lease=lease
+        kubeconfig=plane.kubeconfig, namespaces=namespaces, listen_address="127.0.0.1", listen_port=0, exit_seconds=20, **leases
     )
     running = Operator(lambda _client: recorder, settings, lost=pytest.fail)
     stop = asyncio.Event()
@@ -280,6 +282,27 @@ async def test_replicas_share_the_work_and_one_that_ends_leaves_it_to_the_other_
     released = await LeaseStore(client, *lease).read()
     assert released is not None
     assert (released.holder, released.members, released.transitions) == ("", {}, 1)
+
+
+def written_by(lease: tuple[str, str], namespace: str = "default") -> dict[str, Any]:
+    return {"metadata": {"namespace": namespace}, "status": {"operatorLease": "/".join(lease)}}
+
+
+@pytest.mark.parametrize("setting", ["heartbeat", "lease"])
+async def test_readers_tell_from_the_lease_whether_an_operator_holds_a_cluster(plane: Plane, client: KubeClient, setting: str) -> None:
+    lease = ("default", f"told-by-{setting}")
+    bodies = [written_by(lease), written_by(lease, "other"), {"metadata": {"namespace": "default"}}]
+
+    async def seen(clock_error: float = 0.0) -> list[str]:
+        return [found.operator for found in await PresenceReader(lambda: time.time() + clock_error).of_all(client, bodies)]
+
+    assert await seen() == ["absent", "absent", "unknown"]
+    async with operator(plane, "default", **{setting: lease}) as (recorder, running):
+        await eventually(lambda: ready(running), "readiness")
+        assert recorder.lease == "/".join(lease)
+        assert await seen() == ["present", "absent", "unknown"], "it does not watch the namespace of the second one"
+        assert (await seen(clock_error=3600))[0] == "present", "a wrong clock raises no false alarm"
+    assert (await seen())[0] == "absent"
 
 
 def shown(operators: list[OperatorProcess]) -> dict[str, list[int]]:

@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.api import SNAPSHOT_ANNOTATION
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.session import is_finished
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.plan import PhasePlan, Problem
@@ -247,7 +248,7 @@ def test_an_idle_cluster_gets_no_writes_and_its_pods_are_listed_only_after_snaps
 
 def test_a_command_prunes_before_it_ends():
     async def command(sim):
-        sim.submit(spec(entry("v2")), keeps_annotations=False)
+        sim.submit(spec(entry("v2")), managed_by=ManagedBy.COMMAND_LINE)
         sim.start()
         await sim.until(is_finished)
         await sim.operators[-1].kill()

@@ -9,7 +9,6 @@ import pytest
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
-from sealcluster.cli.errors import cli_remedy
 from sim.scaling.test_scale_crash import STRIDE, sides, without_traces
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, versions
@@ -179,11 +178,6 @@ def test_the_operator_may_die_at_any_effect_of_the_way_back():
     for crashed in crashes:
         assert crashed.outcome.problems == [], str(crashed)
         assert differences(without_traces(smooth.state), without_traces(crashed.outcome.state)) == [], str(crashed)
-
-
-def test_the_restore_is_named_for_the_command_line():
-    remedy = f"to restore it: kubectl annotate sealcluster demo -n default --overwrite {RESTORE_ANNOTATION}=m1/48213@again; to lose nothing, wait"
-    assert cli_remedy(remedy) == "to restore it: sealcluster restore demo --snapshot m1/48213; to lose nothing, wait"
 
 
 def test_the_snapshots_from_before_an_upgrade_outlive_newer_ones_for_a_week():

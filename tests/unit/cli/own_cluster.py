@@ -9,9 +9,11 @@ from dataclasses import replace
 import yaml
 
 from sealcluster.api.built_in import own_version
+from sealcluster.controller.heartbeat import heartbeat
 from sealcluster.controller.manager import Manager
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.lease import LeaseStore
 from sealcluster.kube.resources import SEALCLUSTERS
 from simulator.add_ons import manifest
 from simulator.model.catalog import add_on
@@ -27,6 +29,22 @@ def operator_image(ref=OPERATOR):
     settings = manifest("v1", "ConfigMap", "sealcluster", "operator", data={"values": "{{ .Values.operator }}"})
     files = {"Chart.yaml": "name: sealcluster\n", "values.yaml": "{}\n", "templates/settings.yaml": json.dumps(settings)}
     return add_on(ref, "sealcluster", {f"charts/sealcluster/{path}": text for path, text in files.items()})
+
+
+async def operate(environment, manager, lease):
+    """Runs an operator with its Lease. It never gives the Lease up, as after a crash."""
+    kube = environment.kube
+    manager.lease = "/".join(lease)
+    async with heartbeat(LeaseStore(KubeClient(kube, attempts=1), *lease), "operator", environment.now):
+        try:
+            events = kube.watch("sealclusters", None, kube.store.version)
+            for body in kube.store.listed("sealclusters", None):
+                manager.on_event(None, body)
+            async for kind, body in events:
+                manager.on_event(kind, body)
+                assert manager.healthy
+        finally:
+            await manager.close()
 
 
 class OwnCluster:
@@ -91,15 +109,7 @@ class OwnCluster:
         if self.images is not self.environment.images:
             self.images.empty_store()
         manager = Manager(KubeClient(self.kube), adapters, f"operator-{self.starts}", own_cluster=KEY[1:])
-        try:
-            events = self.kube.watch("sealclusters", None, self.kube.store.version)
-            for body in self.kube.store.listed("sealclusters", None):
-                manager.on_event(None, body)
-            async for kind, body in events:
-                manager.on_event(kind, body)
-                assert manager.healthy
-        finally:
-            await manager.close()
+        await operate(self.environment, manager, (OPERATOR_NAMESPACE, "sealcluster"))
 
     @property
     def body(self):

@@ -1,21 +1,14 @@
 """Errors: invalid requests are refused before anything changes, and every error has a message and an exit code."""
 
-import inspect
 import json
 import os
-import re
 import stat
 
 import pytest
 import yaml
 
-from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.state import cluster_lock
-from sealcluster.images.registry import transport
-from sealcluster.rules.host_removal import down_host_remedy
-from sealcluster.rules.rollout.approval import missing_approval
 from simulator.model.images import CNI, ROOTFS
-from unit.core.views import running_view, spec, view
 
 
 @pytest.fixture
@@ -228,35 +221,6 @@ def test_a_change_during_kubeadm_init_is_reported_as_immutable(cli, apply, manif
     assert (done.code, "spec.kubeadm.init: cannot be changed" in done.err) == (3, True)
     assert apply(asked).code == 2
     assert apply(manifest).code == 0
-
-
-def test_remedies_name_options_instead_of_annotations():
-    remedy = "or, if it is gone: kubectl annotate sealcluster x sealcluster.io/acknowledge-lost=w1=abc"
-    assert cli_remedy(remedy) == "or, if it is gone: sealcluster retry x --acknowledge-lost w1=abc"
-    replaced = "acknowledge the loss with the annotation sealcluster.io/acknowledge-lost: w1=abc, then add the new machine"
-    assert cli_remedy(replaced) == "acknowledge the loss with --acknowledge-lost w1=abc, then add the new machine"
-
-
-def test_the_remedy_for_a_dead_host_names_commands_of_the_command_line():
-    seen = running_view(3)
-    assert cli_remedy(down_host_remedy(seen, seen.hosts["m2"])) == (
-        "bring m2 back or, if it is lost for good, remove it from spec.hosts: sealcluster status c -o yaml > c.yaml, delete m2 in that file, "
-        "then sealcluster apply -f c.yaml --acknowledge-lost m2=id-m2"
-    )
-
-
-def test_updates_are_approved_in_the_manifest():
-    problem = missing_approval(view(spec(rollout={"approval": "Manual"})), "rollout")
-    text = r'approve it: add the annotation sealcluster\.io/approve: "\w{12}" to the SealCluster, and apply it again'
-    assert re.fullmatch(text, cli_remedy(problem.remedy))
-
-
-def test_remedies_of_the_image_service_name_options_instead_of_the_operators_settings():
-    remedies = [text for text in re.findall(r'remedy ?= ?"([^"]*)"', inspect.getsource(transport)) if "the operator's" in text]
-    assert len(remedies) >= 3
-    for remedy in remedies:
-        assert "operator" not in cli_remedy(remedy)
-        assert "--" in cli_remedy(remedy)
 
 
 def test_every_output_uses_the_word_remedy(cli):

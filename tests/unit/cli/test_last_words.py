@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.api import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE
-from sealcluster.cli.errors import cli_remedy, remedy_after_stop
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.status import report
+from sealcluster.status.display import Audience
 from simulator.model import kubeadm
 from simulator.model.execution import Failed
 
@@ -32,7 +32,8 @@ def test_a_failed_init_ends_with_its_last_lines(cli, monkeypatch):
 
 def test_status_and_logs_of_a_stopped_cluster_promise_no_retry(cli, monkeypatch):
     cli.machines("a")["a"].login.password = "another"
-    monkeypatch.setattr(report, "_with_remedy", lambda problem: replace(problem, remedy=CATALOGUE[Reason(problem.reason)].remedy))
+    with_remedy = report._with_remedy
+    monkeypatch.setattr(report, "_with_remedy", lambda view, problem: with_remedy(view, replace(problem, remedy="")))
     assert cli.run().code == 3
     for command in ("status", "logs"):
         shown = cli(command).out
@@ -41,7 +42,7 @@ def test_status_and_logs_of_a_stopped_cluster_promise_no_retry(cli, monkeypatch)
 
 
 def test_no_remedy_speaks_of_the_status_field_or_of_retries_after_a_stop():
-    for entry in CATALOGUE.values():
-        said = cli_remedy(remedy_after_stop(entry.remedy))
+    for reason in CATALOGUE:
+        said = Audience(ManagedBy.COMMAND_LINE, "the command again").remedy(reason)
         assert "lastFailure" not in said
         assert "retries" not in said, said

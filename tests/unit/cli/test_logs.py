@@ -13,6 +13,7 @@ from sealcluster.cli.hosts.job_log_scripts import LogFollower, show_script
 from sealcluster.cli.output import failure_details
 from sealcluster.cli.state.records import Records
 from sealcluster.core.evidence import Evidence, dumps
+from sealcluster.status.display import Audience
 
 FAILED = Evidence(
     phase="join-workers",
@@ -32,9 +33,9 @@ PULL = Evidence("pull-images", "pull images for amd64", "ImagePullFailed", "pull
 
 
 def test_the_text_of_failed_steps_equals_its_golden_file(golden):
-    golden("logs.txt", "\n".join(failure_details.lines((PULL, FAILED), 5)) + "\n")
-    assert failure_details.lines((), 5) == ["no failed steps"]
-    assert len(failure_details.lines((FAILED,), 0)) == 3 + 1 + 30 + 1 + 1
+    golden("logs.txt", "\n".join(failure_details.lines((PULL, FAILED), 5, Audience())) + "\n")
+    assert failure_details.lines((), 5, Audience()) == ["no failed steps"]
+    assert len(failure_details.lines((FAILED,), 0, Audience())) == 3 + 1 + 30 + 1 + 1
 
 
 def test_evidence_from_local_records(cli):
@@ -148,7 +149,7 @@ def test_follow_continues_after_an_outage_of_the_management_cluster(plane):
 
     def run(work):
         looks.append(work)
-        plane.environment.kube.down = 4 < len(looks) < 15
+        plane.environment.kube.down = 6 < len(looks) < 15
         if len(looks) == 20:
             keep(plane, FAILED)
         if len(looks) > 25:

@@ -7,8 +7,8 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.main import app
-from sealcluster.cli.management_plane.managed_cluster import selected_namespace
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.core.errors import TerminalError
 from sealcluster.rules.preflight.checks import Check

@@ -287,13 +287,6 @@ def test_a_newer_command_line_updates_the_operator(lone, monkeypatch):
     assert lone.body["spec"]["images"][2]["ref"] == newer
 
 
-def test_a_silent_operator_is_named(lone):
-    lone.enabled = False
-    lone.pass_time(10)
-    done = lone.cli("retry")
-    assert (done.code, "no answer for 10 minutes" in done.err, "sealcluster take-back default" in done.err) == (1, True, True)
-
-
 def test_a_lost_state_directory_is_recovered_from_a_host(lone):
     lone.patch([WORKER])
     lone.until("Ready")

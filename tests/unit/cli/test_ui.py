@@ -2,8 +2,14 @@
 
 import asyncio
 
-from sealcluster.cli.state.live_records import LiveRecords
+from sealcluster.cli.context import Context
+from sealcluster.cli.live_records import LiveRecords
+from sealcluster.cli.options import CommonOptions
 from sealcluster.status.preflight_report import loads
+
+
+def live_records(cli):
+    return LiveRecords(Context(cli.environment, CommonOptions(state=cli.state), "sealcluster"))
 
 
 def test_it_shows_what_the_last_command_saw(cli):
@@ -11,7 +17,7 @@ def test_it_shows_what_the_last_command_saw(cli):
     cli.run("--name", "one")
     cli.environment.interrupt_after = 60.0
     assert cli.run("--name", "half", masters="10.0.0.12").code == 130
-    records = LiveRecords(cli.state)
+    records = live_records(cli)
     snapshot = asyncio.run(records.clusters())
     one, half = snapshot.clusters["", "one"], snapshot.clusters["", "half"]
     assert (one.phase, half.phase) == ("Ready", "Provisioning")
@@ -27,7 +33,7 @@ def test_it_shows_what_the_last_command_saw(cli):
 def test_a_change_shows_and_damage_is_told(cli):
     cli.machines("a")
     cli.run()
-    records = LiveRecords(cli.state)
+    records = live_records(cli)
     before = asyncio.run(records.clusters())
     (cli.state / "default" / "status.json").write_text("{")
     after = asyncio.run(records.clusters())
@@ -40,7 +46,5 @@ def test_a_change_shows_and_damage_is_told(cli):
 def test_remedies_are_those_of_the_command_line(cli):
     cli.machines("a")
     cli.run()
-    shown = asyncio.run(LiveRecords(cli.state).clusters()).clusters["", "default"]
-    assert "sealcluster retry default" in shown.rewrite(
-        "kubectl annotate sealcluster default sealcluster.io/acknowledge-lost=a=1 -n x --overwrite"
-    )
+    shown = asyncio.run(live_records(cli).clusters()).clusters["", "default"]
+    assert "pass --acknowledge-lost HOST=MACHINE-ID" in shown.audience.remedy("LostHostNeedsAcknowledgement")

@@ -63,7 +63,7 @@ def test_the_registrar_follows_the_newest_object_in_any_order_of_events(
         done = False
 
         def __init__(
-            self, _client: Any, _adapters: Any, _instance: str, body: Mapping[str, Any], *_: Any, inherited: bool, inside: Any
+            self, _client: Any, _adapters: Any, _instance: str, body: Mapping[str, Any], *_: Any, inherited: bool, **_how: Any
         ) -> None:
             self.uid, self.created = body["metadata"]["uid"], body["metadata"]["creationTimestamp"]
             running.append(self.uid)

@@ -5,6 +5,13 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.entry import DEGRADED, TERMINAL, TRANSIENT, Entry, for_cluster, for_host, housekeeping
+from sealcluster.api.remedies import (
+    IN_LAST_FAILURE,
+    KEEPS_RETRYING,
+    RETRIES,
+    retried,
+    worded,
+)
 
 OPERATION: Mapping[Reason, Entry] = {
     Reason.DISTRIBUTION_FAILED: for_host(
@@ -23,14 +30,14 @@ OPERATION: Mapping[Reason, Entry] = {
         C.PREFLIGHT_PASSED,
         TRANSIENT,
         "A script of the image failed on the host.",
-        "Read the script's last lines in status.lastFailure. SealCluster retries.",
+        worded("Read the script's last lines {}.{}", IN_LAST_FAILURE, RETRIES),
     ),
     Reason.HOST_CHANGE_FAILED: for_host(
         C.PREFLIGHT_PASSED,
         TRANSIENT,
         "A step of SealCluster's own could not change the host, such as its records, missing packages, the hostname, /etc/hosts, the firewall, "
         "its node address, or the files of a worker's load balancer.",
-        "Check that the file or service that the message names can be changed on the host. SealCluster retries.",
+        worded("Check that the file or service that the message names can be changed on the host.{}", RETRIES),
     ),
     Reason.REGISTRY_FAILED: for_cluster(
         C.REGISTRY_AVAILABLE,
@@ -68,7 +75,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.CONTROL_PLANE_INITIALIZED,
         TRANSIENT,
         "kubeadm init failed on the first control-plane host.",
-        "Read kubeadm's last lines in status.lastFailure. SealCluster resets the host and retries there.",
+        worded("Read kubeadm's last lines {}.{}", IN_LAST_FAILURE, retried(" SealCluster resets the host and retries there.")),
     ),
     Reason.STATE_CONFLICT: for_cluster(
         C.CONTROL_PLANE_INITIALIZED,
@@ -97,6 +104,13 @@ OPERATION: Mapping[Reason, Entry] = {
         "The operator runs in this cluster, and would stop itself with what is asked. Or the command line has taken the cluster back.",
         "Run the command in the message. The next command that leaves the cluster Ready hands it over again.",
     ),
+    Reason.NO_OPERATOR: for_cluster(
+        C.READY,
+        TERMINAL,
+        "No operator holds the cluster, so nothing is observed, repaired or backed up. Only the command line and the live page report this: "
+        "the object itself keeps the status that the operator wrote last.",
+        "Start the operator again. For a self-managed cluster, run `sealcluster take-back`, then `sealcluster retry`.",
+    ),
     Reason.CONTROL_PLANE_UNHEALTHY: for_cluster(
         C.CONTROL_PLANE_HEALTHY,
         DEGRADED,
@@ -107,13 +121,17 @@ OPERATION: Mapping[Reason, Entry] = {
         C.WORKERS_READY,
         TRANSIENT,
         "kubeadm join failed on the host.",
-        "Read kubeadm's last lines in status.lastFailure. SealCluster resets the host and retries.",
+        worded("Read kubeadm's last lines {}.{}", IN_LAST_FAILURE, retried(" SealCluster resets the host and retries.")),
     ),
     Reason.KUBEADM_UPGRADE_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,
         "kubeadm upgrade failed on the host. No other host is updated meanwhile.",
-        "Read kubeadm's last lines in status.lastFailure. SealCluster retries. When the cause is gone, the update goes on by itself.",
+        worded(
+            "Read kubeadm's last lines {}.{}",
+            IN_LAST_FAILURE,
+            retried(" SealCluster retries. When the cause is gone, the update goes on by itself."),
+        ),
     ),
     Reason.ETCD_UNHEALTHY: for_cluster(
         C.ETCD_HEALTHY,
@@ -144,7 +162,10 @@ OPERATION: Mapping[Reason, Entry] = {
     ),
     Reason.DEFRAGMENTATION_FAILED: housekeeping(
         "A member of etcd could not be compacted or defragmented, or the alarm NOSPACE could not be cleared.",
-        "Read the message. If the disk is full, free space on the host that it names. SealCluster retries, after an hour unless etcd is full.",
+        worded(
+            "Read the message. If the disk is full, free space on the host that it names.{}",
+            retried(" SealCluster retries, after an hour unless etcd is full."),
+        ),
     ),
     Reason.QUORUM_AT_RISK: for_cluster(
         C.ETCD_HEALTHY,
@@ -160,11 +181,11 @@ OPERATION: Mapping[Reason, Entry] = {
     ),
     Reason.SNAPSHOT_FAILED: housekeeping(
         "A snapshot of etcd could not be taken, or it could not be restored on trial. Older snapshots stay.",
-        "Read the message. If the disk is full, free space on the host that it names. SealCluster retries.",
+        worded("Read the message. If the disk is full, free space on the host that it names.{}", RETRIES),
     ),
     Reason.BACKUP_FAILED: housekeeping(
         "The S3 store of spec.etcd.backup cannot be read, or a backup could not be stored there. The cluster does not depend on it.",
-        "Read the message. If the store is full, free space there or lower spec.etcd.backup.keep. SealCluster retries.",
+        worded("Read the message. If the store is full, free space there or lower spec.etcd.backup.keep.{}", RETRIES),
     ),
     Reason.NODES_NOT_READY: for_cluster(
         C.WORKERS_READY,
@@ -188,20 +209,23 @@ OPERATION: Mapping[Reason, Entry] = {
         C.WORKERS_READY,
         TRANSIENT,
         "Changed settings (spec.kubeadm, spec.apiServer, spec.network.proxyMode) could not be applied. No other host is updated meanwhile.",
-        "Read the last lines in status.lastFailure, and correct or undo the change. SealCluster retries, unless an API server refused "
-        "to start with the files of spec.apiServer.",
+        worded(
+            "Read the last lines {}, and correct or undo the change.{}",
+            IN_LAST_FAILURE,
+            retried(" SealCluster retries, unless an API server refused to start with the files of spec.apiServer."),
+        ),
     ),
     Reason.TASK_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,
         "The task in spec.rollout.task failed or ran out of time. The host stays drained, and no other one is updated.",
-        "Read the task's last lines in status.lastFailure, and repair the host or the task. SealCluster retries.",
+        worded("Read the task's last lines {}, and repair the host or the task.{}", IN_LAST_FAILURE, RETRIES),
     ),
     Reason.REBOOT_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,
         "The host refused to reboot for its update. It stays drained, and no other one is updated.",
-        "Run `systemd-inhibit --list` on the host to see what blocks it, or reboot it yourself. SealCluster retries.",
+        worded("Run `systemd-inhibit --list` on the host to see what blocks it, or reboot it yourself.{}", RETRIES),
     ),
     Reason.DRAIN_BLOCKED: for_host(
         C.WORKERS_READY,
@@ -240,7 +264,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.GUESTS_APPLIED,
         TRANSIENT,
         "A command of an application image failed. The images after it wait.",
-        "Read the command's last lines in status.lastFailure. SealCluster retries.",
+        worded("Read the command's last lines {}.{}", IN_LAST_FAILURE, RETRIES),
     ),
     Reason.ADD_ON_NEEDS_CONSENT: for_cluster(
         C.GUESTS_APPLIED,
@@ -252,7 +276,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.GUESTS_APPLIED,
         TRANSIENT,
         "An add-on could not be installed, changed or removed. Changes of the images after it wait.",
-        "Correct what the message names: the add-on's values, its manifests, or an object in the cluster. SealCluster retries.",
+        worded("Correct what the message names: the add-on's values, its manifests, or an object in the cluster.{}", RETRIES),
     ),
     Reason.ADD_ON_UNHEALTHY: for_cluster(
         C.GUESTS_APPLIED,
@@ -264,7 +288,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.CERTIFICATES_VALID,
         TRANSIENT,
         "Certificates of a control-plane host could not be issued or installed, or a kubelet asks for names that its host does not have.",
-        "Follow the message. If it names no remedy, read the last lines in status.lastFailure. SealCluster retries.",
+        worded("Follow the message. If it names no remedy, read the last lines {}.{}", IN_LAST_FAILURE, RETRIES),
     ),
     Reason.CERTIFICATE_EXPIRING: for_cluster(
         C.CERTIFICATES_VALID,
@@ -282,6 +306,6 @@ OPERATION: Mapping[Reason, Entry] = {
         C.RECONCILING,
         TRANSIENT,
         "There is a bug in SealCluster.",
-        "Report it with the traceback from the log. SealCluster keeps retrying.",
+        worded("Report it with the traceback from the log.{}", KEEPS_RETRYING),
     ),
 }

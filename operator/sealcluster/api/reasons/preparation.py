@@ -5,6 +5,19 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.entry import AWAITED, TERMINAL, TRANSIENT, Entry, for_cluster, for_host, normal
+from sealcluster.api.remedies import (
+    IN_LAST_FAILURE,
+    KEEPS_RETRYING,
+    KNOWN_HOSTS,
+    LOGIN_SECRET,
+    LOSS,
+    RETRY,
+    SUDO_SECRET,
+    Remedy,
+    retried,
+    with_flag,
+    worded,
+)
 
 PREPARATION: Mapping[Reason, Entry] = {
     Reason.CLUSTER_READY: normal(C.READY, "The spec is applied and the cluster is healthy."),
@@ -59,7 +72,7 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.DELETING,
         TERMINAL,
         "Parts of the cluster remain on the host after it was cleaned.",
-        "Remove what the message lists from the host, then set the annotation sealcluster.io/retry to a new value.",
+        worded("Remove what the message lists from the host, then {}.", RETRY),
     ),
     Reason.AS_EXPECTED: normal(C.READY, "There is no problem."),
     Reason.NOT_YET_OBSERVED: normal(C.READY, "This has not been observed yet."),
@@ -93,47 +106,62 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.CREDENTIALS_VALID,
         TERMINAL,
         "The spec refers to a Secret or ConfigMap, or to a key in it, that does not exist.",
-        "Create it in the namespace of the SealCluster. The message names the object and the key.",
+        worded(
+            "{}. The message names the object and the key.",
+            Remedy("Create it in the namespace of the SealCluster", "Add it to the manifest, or pass the login options"),
+        ),
     ),
     Reason.AUTHENTICATION_FAILED: for_host(
         C.CREDENTIALS_VALID,
         TERMINAL,
         "The host rejected the SSH user, key or password.",
-        "Correct ssh.user or the credentials Secret, or authorise the key on the host. SealCluster retries when the Secret changes, "
-        "otherwise every 10 minutes.",
+        worded(
+            "Correct {} or the {}, or authorise the key on the host.{}",
+            with_flag("ssh.user", "run --user"),
+            LOGIN_SECRET,
+            retried(" SealCluster retries when the Secret changes, otherwise every 10 minutes."),
+        ),
     ),
     Reason.SUDO_FAILED: for_host(
         C.CREDENTIALS_VALID,
         TERMINAL,
         "The SSH login succeeds, but the user cannot become root.",
-        "Allow sudo for the user, or set its password in the key become-password of the credentials Secret.",
+        worded("Allow sudo for the user, or set its password in the key become-password of the {}.", SUDO_SECRET),
     ),
     Reason.HOST_KEY_MISMATCH: for_host(
         C.CREDENTIALS_VALID,
         TERMINAL,
         "The SSH host key of the host or of its bastion differs from the recorded or listed key. Either the machine was "
         "reinstalled, or somebody intercepts the connection.",
-        "Find out which of the two happened. If the new key is genuine, list it in ssh.hostKeys.knownHostsSecretRef. For a host "
-        "that SealCluster has not changed yet, you can also remove its entry from spec.hosts and add it again.",
+        worded(
+            "Find out which of the two happened. If the new key is genuine, list it in {}. For a host "
+            "that SealCluster has not changed yet, you can also remove its entry from spec.hosts and add it again.",
+            KNOWN_HOSTS,
+        ),
     ),
     Reason.HOST_KEY_UNKNOWN: for_host(
         C.CREDENTIALS_VALID,
         TERMINAL,
         "The SSH host key is neither listed nor recorded, and the policy is Strict.",
-        "Compare the fingerprint, then list the key in ssh.hostKeys.knownHostsSecretRef. Or use the policy TrustOnFirstUse.",
+        worded("Compare the fingerprint, then list the key in {}. Or use the policy TrustOnFirstUse.", KNOWN_HOSTS),
     ),
     Reason.HOST_UNREACHABLE: for_host(
         C.HOSTS_REACHABLE,
         TRANSIENT,
         "SealCluster cannot connect to the host over SSH, or has lost the connection.",
-        "Check that the host is running, that its address and port are correct, and that no firewall blocks the connection. "
-        "SealCluster keeps retrying.",
+        worded(
+            "Check that the host is running, that its address and port are correct, and that no firewall blocks the connection.{}",
+            KEEPS_RETRYING,
+        ),
     ),
     Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT: for_host(
         C.HOSTS_REACHABLE,
         TERMINAL,
         "A host that must be cleaned cannot be reached.",
-        "Bring the host back. If it is permanently lost, annotate the SealCluster with sealcluster.io/acknowledge-lost: HOST=MACHINE-ID.",
+        worded(
+            "Bring the host back. If it is permanently lost, {}HOST=MACHINE-ID.",
+            Remedy("annotate the SealCluster with sealcluster.io/acknowledge-lost: ", "pass --acknowledge-lost "),
+        ),
     ),
     Reason.PREFLIGHT_FAILED: for_host(
         C.PREFLIGHT_PASSED,
@@ -170,8 +198,11 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.PREFLIGHT_PASSED,
         TERMINAL,
         "A different machine answers at the address of the host: its machine ID is not the recorded one.",
-        "Replace the entry in spec.hosts by one with a new name, and acknowledge the loss of the old machine with the annotation "
-        "sealcluster.io/acknowledge-lost: HOST=MACHINE-ID. Nothing has been changed on the new machine.",
+        worded(
+            "Replace the entry in spec.hosts by one with a new name, and acknowledge the loss of the old machine with {} HOST=MACHINE-ID. "
+            "Nothing has been changed on the new machine.",
+            LOSS,
+        ),
     ),
     Reason.NODE_ADDRESS_MISSING: for_host(
         C.PREFLIGHT_PASSED,
@@ -207,7 +238,7 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.PREFLIGHT_PASSED,
         TRANSIENT,
         "The check script of the image rejected the host.",
-        "Read the script's last lines in status.lastFailure. Usually a port is in use, or another container runtime is installed.",
+        worded("Read the script's last lines {}. Usually a port is in use, or another container runtime is installed.", IN_LAST_FAILURE),
     ),
     Reason.UNSUPPORTED_IMAGE: for_cluster(
         C.IMAGE_AVAILABLE,

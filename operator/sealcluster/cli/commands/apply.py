@@ -11,6 +11,7 @@ from sealcluster.cli.context import make_context
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
+from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import (
     AcknowledgeData,
     CommonOptions,
@@ -20,8 +21,9 @@ from sealcluster.cli.options import (
     RegistryOptions,
     RequiredManifestFile,
     WaitOptions,
+    given_options,
+    refuse_options,
 )
-from sealcluster.cli.reconcile import apply_request
 
 
 def apply(
@@ -30,6 +32,7 @@ def apply(
     login: LoginOptions,
     registries: RegistryOptions,
     wait: WaitOptions,
+    management: ManagementOptions,
     output: OutputOptions,
     common: CommonOptions,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask before hosts are removed.")] = False,
@@ -42,12 +45,14 @@ def apply(
     on a terminal you are asked before they are removed.
     """
     if dry_run:
-        plan(ctx, login, registries, ManagementOptions(), output, common, file=file)
+        refuse_options("--dry-run changes nothing", {**given_options(wait), "--acknowledge-data": acknowledge_data})
+        plan(ctx, login, registries, management, output, common, file=file)
         return
-    context = make_context(ctx, common)
+    refuse_options(
+        "an operator's SealCluster is changed with kubectl or in Git", given_options(management), "run `kubectl apply`, or add --dry-run"
+    )
     manifests = read_manifests(file)
-    records = context.records(manifests.cluster.name)
-    state, _ = context.environment.run(records.management.load_state())
-    confirm_removals(manifests.cluster, records.applied_if_readable(), state, yes=yes)
+    manager = recorded_manager(make_context(ctx, common), manifests.cluster.name)
+    confirm_removals(manifests.cluster, manager.records.applied_if_readable(), manager.state(), yes=yes)
     request = Request(manifests.cluster, manifests.referenced, login, registries)
-    apply_request(context, "apply", request, wait, output.format, acknowledged=acknowledge_data or ())
+    manager.apply("apply", request, wait, output.format, data=acknowledge_data or ())

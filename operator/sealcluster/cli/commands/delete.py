@@ -12,9 +12,10 @@ from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.request import Request
+from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import delete_cluster
-from sealcluster.cli.state import cluster_lock, handover
+from sealcluster.cli.state import cluster_lock
 from sealcluster.core.errors import TerminalError
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 
@@ -39,9 +40,9 @@ def delete(
     --retain leaves the cluster running and keeps its state record and certificate authorities. To manage the cluster again, apply its manifest.
     """
     context = make_context(ctx, common)
-    records = context.records(cluster)
-    applied = records.require_applied()
-    handover.refuse(records.directory, "deleting", f"sealcluster delete {records.name} {'--retain' if reset is False else '--reset'}")
+    manager = recorded_manager(context, cluster)
+    records, applied = manager.records, manager.cluster()
+    manager.require_control("deleting", f"sealcluster delete {records.name} {'--retain' if reset is False else '--reset'}")
     policy = {None: applied.spec.deletion_policy, True: DeletionPolicy.RESET, False: DeletionPolicy.RETAIN}[reset]
     if policy is DeletionPolicy.RETAIN and applied.deleting:
         raise TerminalError(
@@ -49,7 +50,7 @@ def delete(
             reason=Reason.INVALID_SPEC,
             remedy="finish the deletion with --reset",
         )
-    state = context.environment.run(records.management.load_state())[0] if policy is DeletionPolicy.RESET else None
+    state = manager.state() if policy is DeletionPolicy.RESET else None
     if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
         refusal = reset_refused_problem() if state.converted else undo_refused_problem()
         raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)

@@ -18,11 +18,12 @@ from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.inspect import observe
+from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, WaitOptions
 from sealcluster.cli.output import plan_table
-from sealcluster.cli.reconcile import apply_request, generation, validate_request
+from sealcluster.cli.reconcile import generation, validate_request
 from sealcluster.cli.session import acknowledge, annotated
-from sealcluster.cli.state import handover, private_files
+from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import Records, to_manifest, to_yaml
 from sealcluster.core.errors import SealError, TerminalError
 
@@ -35,10 +36,9 @@ def edit(ctx: typer.Context, wait: WaitOptions, common: CommonOptions, cluster: 
     Until your text is applied, it is kept in the state directory, and the next `edit` opens it again.
     """
     context = make_context(ctx, common)
-    records = context.records(cluster)
-    applied = records.require_applied()
-    if not handover.is_inside(records.directory):
-        handover.refuse(records.directory, "changing")
+    manager = recorded_manager(context, cluster)
+    records, applied = manager.records, manager.cluster()
+    manager.require_changeable("changing")
     original = (_HEADER + to_yaml(to_manifest(applied))).encode()
     file = _open_draft(records, applied, original)
     try:
@@ -47,7 +47,7 @@ def edit(ctx: typer.Context, wait: WaitOptions, common: CommonOptions, cluster: 
             file.unlink(missing_ok=True)
             print_message("nothing was changed")
             return
-        apply_request(context, "edit", request, wait, Format.TEXT, stored=lambda: file.unlink(missing_ok=True))
+        manager.apply("edit", request, wait, Format.TEXT, stored=lambda: file.unlink(missing_ok=True))
     finally:
         if private_files.read(file) == original:
             file.unlink()

@@ -15,12 +15,16 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.run_command import PrefixedOutput, Result, run_on_hosts
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.input.parsers import parse_duration
-from sealcluster.cli.options import ClusterOption, CommonOptions
+from sealcluster.cli.managers.choice import manager_of, recorded_manager
+from sealcluster.cli.options import ClusterOption, CommonOptions, ManagementOptions
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.ports import Management
 
 
 def exec_(
     ctx: typer.Context,
+    management: ManagementOptions,
     common: CommonOptions,
     words: Annotated[list[str], typer.Argument(metavar="-- COMMAND", help="Command with its arguments, or one quoted shell text.")],
     cluster: ClusterOption = None,
@@ -47,8 +51,9 @@ def exec_(
     """
     seconds = parse_duration(timeout, "--timeout")
     context = make_context(ctx, common)
-    records = context.records(cluster)
-    applied = records.require_applied()
+    # Unlike other commands, it uses a management cluster only if an option says so: it runs anything as root.
+    manager = manager_of(context, management, cluster) if management.given else recorded_manager(context, cluster)
+    applied = manager.cluster()
     selectors = {*ROLE_NAMES, *(word for host in applied.spec.hosts for word in (host.name, host.address))}
     if any(text.endswith(",") for text in (*(hosts or ()), *(roles or ()))) and words[0].split(",")[0] in selectors:
         raise TerminalError(
@@ -60,11 +65,11 @@ def exec_(
     text = words[0] if len(words) == 1 else shlex.join(words)
     output = PrefixedOutput(selected)
 
-    async def work() -> list[Result]:
-        async with context.environment.connect(common.root, records.settings()) as connections:
-            return await run_on_hosts(connections, applied, records.management, selected, text, seconds, output.line)
+    async def work(records: Management) -> list[Result]:
+        async with context.environment.connect(common.root, Settings()) as connections:
+            return await run_on_hosts(connections, applied, records, selected, text, seconds, output.line)
 
-    failed = [result for result in context.environment.run(work()) if result.exit_code != 0]
+    failed = [result for result in manager.with_records(work) if result.exit_code != 0]
     for result in failed:
         print_message(f"{result.host}: {result.error or f'exit code {result.exit_code}'}")
     if failed:

@@ -17,7 +17,7 @@ def gen(ctx: typer.Context, options: ClusterOptions, output: OutputOptions, comm
     context = make_context(ctx, common)
     document = draft(context, options).document
     if options.self_managed:
-        records = context.records(options.name, refresh=False)
+        records = context.records(options.name)
         pass_settings(document["spec"], records.settings(), records.applied_if_readable())
     refuse_wrong_types(context, validated(document))
     emit(document, Format.YAML if output.format is Format.TEXT else output.format)

@@ -2,22 +2,32 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Any, NamedTuple
 
 import typer
 
 from sealcluster.cli.context import Context, emit, make_context, show
+from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.management_plane import managed_cluster
+from sealcluster.cli.managers.choice import recorded_manager, uses_management_cluster
+from sealcluster.cli.managers.local import LocalManager
 from sealcluster.cli.options import CommonOptions, Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output.columns import table
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.cli.state.records import Records, cluster_names
+from sealcluster.cli.state.records import cluster_names
+from sealcluster.core.presence import Presence
 
 AllNamespaces = Annotated[
     bool,
     typer.Option("-A", "--all-namespaces", help="List all clusters, in every namespace."),
 ]
+
+
+class _Row(NamedTuple):
+    fields: dict[str, Any]
+    presence: Presence | None
+    """None if no operator is expected, or the state directory does not lead to it."""
+    note: str = ""
 
 
 def list_(
@@ -27,56 +37,50 @@ def list_(
     common: CommonOptions,
     all_namespaces: AllNamespaces = False,
 ) -> None:
-    """List the clusters of the state directory or of a management cluster, as last seen. Connects to no host."""
+    """List the clusters of the state directory or of a management cluster, as last seen, and say if no operator holds one."""
     list_clusters(make_context(ctx, common), management, output.format, all_namespaces=all_namespaces)
 
 
 def list_clusters(context: Context, management: ManagementOptions, output: Format, *, all_namespaces: bool) -> None:
-    """Prints one row for each cluster."""
-    if managed_cluster.is_selected(context, management, None):
-        _list_objects(context, management, output, all_namespaces=all_namespaces)
+    """Prints one row for each cluster, after a warning for those that no operator holds."""
+    if uses_management_cluster(context, management, None):
+        titles: tuple[str, ...]
+        titles, place = ("NAMESPACE", "CLUSTER"), f"SealClusters in {'any' if all_namespaces else 'this'} namespace"
+        rows = _of_objects(context, management, all_namespaces=all_namespaces)
     else:
-        _list_records(context, output)
-
-
-def _list_objects(context: Context, management: ManagementOptions, output: Format, *, all_namespaces: bool) -> None:
-    documents = [
-        {
-            "namespace": body["metadata"]["namespace"],
-            "name": body["metadata"]["name"],
-            "hosts": len(body["spec"]["hosts"]),
-            "version": body.get("status", {}).get("version", ""),
-            "lastSeen": body.get("status", {}).get("phase", ""),
-        }
-        for body in managed_cluster.objects(context, management, all_namespaces=all_namespaces)
-    ]
-    if output is Format.TEXT and not documents:
-        print_message(f"there are no SealClusters in {'any' if all_namespaces else 'this'} namespace")
-    elif output is Format.TEXT:
-        rows = [[str(value) for value in document.values()] for document in documents]
-        show(table(("NAMESPACE", "CLUSTER", "HOSTS", "VERSION", "LAST SEEN"), rows))
+        titles, place = ("CLUSTER",), f"clusters in {context.common.root}"
+        rows = [_of_records(recorded_manager(context, name)) for name in cluster_names(context.common.root)]
+    for presence in dict.fromkeys(row.presence for row in rows if row.presence and row.presence.message):
+        names = ", ".join(row.fields["name"] for row in rows if row.presence == presence)
+        print_message(f"{names}: {presence.message}", presence.remedy)
+    if output is not Format.TEXT:
+        emit({"clusters": [row.fields | ({"operator": row.presence.operator.value} if row.presence else {}) for row in rows]}, output)
+    elif rows:
+        show(table((*titles, "HOSTS", "VERSION", "LAST SEEN", "NOTE"), [_cells(row) for row in rows]))
     else:
-        emit({"clusters": documents}, output)
+        print_message(f"there are no {place}")
 
 
-def _list_records(context: Context, output: Format) -> None:
-    documents: list[dict[str, str | int | bool]] = []
-    rows: list[list[str]] = []
-    for name in cluster_names(context.common.root):
-        records = Records(context.common.root, name)
-        applied = records.applied_if_readable()
-        state, _ = context.environment.run(records.management.load_state())
-        hosts = len(applied.spec.hosts if applied else state.inventory if state else ())
-        version, phase = state.version if state else "", records.status().phase or ""
-        busy = bool(cluster_lock.holder(records.directory))
-        note = "handed over" if handover.load(records.directory) else "being changed" if busy else ""
-        if handover.is_inside(records.directory):
-            note = "manages itself"
-        documents.append({"name": name, "hosts": hosts, "version": version, "lastSeen": phase, "busy": busy})
-        rows.append([name, str(hosts), version, phase, note])
-    if output is Format.TEXT and not rows:
-        print_message(f"there are no clusters in {context.common.root}")
-    elif output is Format.TEXT:
-        show(table(("CLUSTER", "HOSTS", "VERSION", "LAST SEEN", "NOTE"), rows))
-    else:
-        emit({"clusters": documents}, output)
+def _cells(row: _Row) -> list[str]:
+    note = "no operator" if row.presence and row.presence.is_absent else row.note
+    return [*(str(value) for key, value in row.fields.items() if key != "busy"), note]
+
+
+def _of_objects(context: Context, management: ManagementOptions, *, all_namespaces: bool) -> list[_Row]:
+    from sealcluster.cli.managers.outside_operator import objects  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    rows = []
+    for body, presence in objects(context, management, None if all_namespaces else management.namespace or selected_namespace(management)):
+        metadata, status = body["metadata"], body.get("status", {})
+        fields = {"namespace": metadata["namespace"], "name": metadata["name"], "hosts": len(body["spec"]["hosts"])}
+        rows.append(_Row(fields | {"version": status.get("version", ""), "lastSeen": status.get("phase", "")}, presence))
+    return rows
+
+
+def _of_records(manager: LocalManager) -> _Row:
+    records, state, presence = manager.records, manager.state(), manager.presence()
+    applied, busy = records.applied_if_readable(), bool(cluster_lock.holder(records.directory))
+    hosts = len(applied.spec.hosts if applied else state.inventory if state else ())
+    note = "manages itself" if presence else "handed over" if handover.load(records.directory) else "being changed" if busy else ""
+    version, phase = state.version if state else "", records.status().phase or ""
+    return _Row({"name": manager.name, "hosts": hosts, "version": version, "lastSeen": phase, "busy": busy}, presence, note)

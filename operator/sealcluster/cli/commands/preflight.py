@@ -10,9 +10,7 @@ import typer
 from sealcluster.cli import errors
 from sealcluster.cli.context import emit, make_context, show
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.request import make_request
-from sealcluster.cli.inspect import observe
-from sealcluster.cli.management_plane import managed_cluster
+from sealcluster.cli.managers.choice import manager_and_request
 from sealcluster.cli.options import (
     ClusterArgument,
     CommonOptions,
@@ -24,9 +22,7 @@ from sealcluster.cli.options import (
     RegistryOptions,
 )
 from sealcluster.cli.output import preflight_table
-from sealcluster.cli.state.records import Records
 from sealcluster.status.conditions import moment
-from sealcluster.status.preflight_report import all_checks, dumps
 
 
 def preflight(
@@ -44,16 +40,10 @@ def preflight(
 ) -> None:
     """Run every check on every host and show all results. Changes nothing. Exits with code 3 if a check failed.
 
-    For a cluster of an operator, shows the operator's last report and connects to no host.
+    For a cluster of an outside operator and without -f, shows the operator's last report and connects to no host.
     """
-    context = make_context(ctx, common)
-    managed = file is None and managed_cluster.is_selected(context, management, cluster)
-    if managed:
-        name, (results, time, omitted) = managed_cluster.preflight(context, management, cluster)
-    else:
-        view = observe(context, make_request(context, cluster, file, login, registries), images=False).view
-        name, results, time, omitted = view.name, all_checks(view), context.environment.now(), 0
-        Records(common.root, name).store_preflight(dumps(results, time))
+    manager, request = manager_and_request(make_context(ctx, common), management, cluster, file, (login, registries))
+    name, (results, time, omitted) = manager.name, manager.preflight(request, login, registries)
     if html is not None:
         from sealcluster.ui import preflight_page  # noqa: PLC0415 - jinja2 is slow to load
 
@@ -62,7 +52,7 @@ def preflight(
     if omitted:
         print_message(f"the operator's report has no room for {omitted} more results; failed checks come first")
     if output.format is Format.TEXT:
-        show(preflight_table.lines(results, str if managed else errors.cli_remedy))
+        show(preflight_table.lines(results))
     else:
         emit(preflight_table.document(name, results), output.format)
     if any(check.blocks for check in results):

@@ -8,23 +8,17 @@ import typer
 
 from sealcluster.api import RESTORE_ANNOTATION, Role, SealClusterStatus
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.context import Context, make_context
+from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
-from sealcluster.cli.input.request import Request
-from sealcluster.cli.inspect import observe
-from sealcluster.cli.management_plane import managed_cluster
+from sealcluster.cli.managers.base import Look, Manager, Wish
+from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
-from sealcluster.cli.reconcile import converge_annotated
-from sealcluster.cli.state import handover
-from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.rules.etcd.restore import OWN_DATA, can_abort, parse_request
 from sealcluster.rules.host_removal import out_of_reach
-from sealcluster.status.builder import status_of
-from sealcluster.status.conditions import moment, timestamp
 
 
 def restore(
@@ -55,38 +49,29 @@ def restore(
             reason=Reason.INVALID_SPEC,
             remedy="`sealcluster snapshots` lists the values for --snapshot",
         )
+    manager = manager_of(context, management, cluster)
+    manager.cluster()
+    manager.require_control(
+        "restoring", f"sealcluster restore {manager.name} {'--abort' if snapshot is None else f'--snapshot {snapshot}'}"
+    )
+    look = manager.look()
     if snapshot is None:
-        _abort(context, management, cluster, wait)
+        _abort(manager, look, wait)
         return
-    if managed_cluster.is_selected(context, management, cluster):
-        name, status = managed_cluster.read_status(context, management, cluster)
-        unfinished = managed_cluster.unfinished_request(context, management, name, RESTORE_ANNOTATION, EtcdRestore.name)
-        confirm("restore", name, _effect(name, status, snapshot), yes=yes)
-        where = managed_cluster.annotate(context, management, name, _annotations(context, snapshot, unfinished), wait.lost_hosts)
-        print_message(f"asked the operator to restore {where} from {snapshot}; to follow it: kubectl seal status {name} --watch")
-        return
-    records = context.records(cluster)
-    applied = records.require_applied()
-    _refuse_inside(records, f"sealcluster restore {records.name} --snapshot {snapshot}")
-    report = observe(context, Request(applied), images=False)
-    former = report.view.state.restore
-    effect, lost = _effect(applied.name, status_of(report, SealClusterStatus()), snapshot), _lost_in_spec(report.view, wait)
+    effect, lost = _effect(manager.name, look.status, snapshot), _lost_in_spec(look.report.view, wait) if look.report else []
     if parse_request(snapshot)[0] in lost:
         raise TerminalError(
-            f"restoring {applied.name}: {snapshot} is on a host that is lost", reason=Reason.INVALID_SPEC, remedy="name one that answers"
+            f"restoring {manager.name}: {snapshot} is on a host that is lost", reason=Reason.INVALID_SPEC, remedy="name one that answers"
         )
     if lost:
         effect = f"{effect}; {', '.join(lost)} will be removed from the cluster, and must be reinstalled before any further use"
-    confirm("restore", applied.name, effect, yes=yes)
+    confirm("restore", manager.name, effect, yes=yes)
     if yes:
-        print_message(f"restoring {applied.name}: {effect}")
-    unfinished = former.request if former.running else ""
-    converge_annotated(context, "restore", records, _annotations(context, snapshot, unfinished), wait, without=lost)
-
-
-def _refuse_inside(records: Records, command: str) -> None:
-    if handover.is_inside(records.directory):
-        handover.refuse(records.directory, "restoring", command)
+        print_message(f"restoring {manager.name}: {effect}")
+    # An unfinished restore of the same snapshot is continued. Otherwise, a new one begins: the same request is never carried out twice.
+    unfinished = manager.unfinished(RESTORE_ANNOTATION, EtcdRestore.name)
+    value = unfinished if unfinished.partition("@")[0].strip() == snapshot else f"{snapshot}@{context.timestamp()}"
+    manager.request(Wish("restore", {RESTORE_ANNOTATION: value}, f"restore {{}} from {snapshot}", lost), wait)
 
 
 def _lost_in_spec(view: ClusterView, wait: WaitOptions) -> list[str]:
@@ -101,28 +86,15 @@ def _lost_in_spec(view: ClusterView, wait: WaitOptions) -> list[str]:
     return [host.name for host in named]
 
 
-def _abort(context: Context, management: ManagementOptions, cluster: str | None, wait: WaitOptions) -> None:
-    taken_back = {RESTORE_ANNOTATION: ""}
-    if managed_cluster.is_selected(context, management, cluster):
-        where = managed_cluster.annotate(context, management, cluster, taken_back, wait.lost_hosts)
-        print_message(f"took the request to restore {where} back; a restore that has replaced data already goes on to its end")
-        return
-    records = context.records(cluster)
-    _refuse_inside(records, f"sealcluster restore {records.name} --abort")
-    view = observe(context, Request(records.require_applied()), images=False).view
-    if view.state.restore.running and not can_abort(view):
+def _abort(manager: Manager, look: Look, wait: WaitOptions) -> None:
+    if look.report is not None and look.report.view.state.restore.running and not can_abort(look.report.view):
         raise TerminalError(
-            f"aborting the restore of {records.name}: it may have replaced etcd's data already",
+            f"aborting the restore of {manager.name}: it may have replaced etcd's data already",
             reason=Reason.RESTORE_FAILED,
-            remedy=f"finish it with `sealcluster retry {records.name}`, or restore another snapshot",
+            remedy=f"finish it with `sealcluster retry {manager.name}`, or restore another snapshot",
         )
-    converge_annotated(context, "restore", records, taken_back, wait)
-
-
-def _annotations(context: Context, snapshot: str, unfinished: str) -> dict[str, str]:
-    """An unfinished restore of the same snapshot is continued. Otherwise, a new one begins: the same request is never carried out twice."""
-    same = unfinished.partition("@")[0].strip() == snapshot
-    return {RESTORE_ANNOTATION: unfinished if same else f"{snapshot}@{timestamp(moment(context.environment.now()))}"}
+    phrase = "abort the restore of {}; one that has replaced data already goes on to its end"
+    manager.request(Wish("restore", {RESTORE_ANNOTATION: ""}, phrase), wait)
 
 
 def _effect(name: str, status: SealClusterStatus, snapshot: str) -> str:

@@ -12,8 +12,9 @@ from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.ssh_keys import refer_to_keys
+from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
-from sealcluster.cli.reconcile import apply_request, generation, settings_for
+from sealcluster.cli.reconcile import generation, settings_for
 
 
 def run(
@@ -31,12 +32,12 @@ def run(
     To remove hosts or images, use `edit`.
     """
     context = make_context(ctx, common)
-    records = context.records(options.name)
+    manager = recorded_manager(context, options.name)
     found = draft(context, options)
     before, document = found.stored, found.document
     if options.self_managed:
-        pass_settings(document["spec"], settings_for(records, registries, afresh=found.afresh), before)
+        pass_settings(document["spec"], settings_for(manager.records, registries, afresh=found.afresh), before)
     known = {host["address"] for host in found.settled.get("hosts", ())}
     keys = refer_to_keys(document["spec"], options, login, new=before is None, known=known)
     request = Request(validated(document), login=login, registries=registries, based_on=generation(before), keys=keys)
-    apply_request(context, "run", replace(request, draft=found), wait, output.format)
+    manager.apply("run", replace(request, draft=found), wait, output.format)

@@ -19,9 +19,9 @@ import yaml
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.management_plane import managed_cluster
+from sealcluster.cli.managers.choice import uses_management_cluster
 from sealcluster.cli.masking import Masking
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions
+from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, ManagementOptions, RegistryOptions
 from sealcluster.cli.output import failure_details, preflight_table
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import cluster_names
@@ -53,7 +53,7 @@ def support(
     """
     context = make_context(ctx, common)
     masking = Masking()
-    if managed_cluster.is_selected(context, management, cluster):
+    if uses_management_cluster(context, management, cluster):
         parts = _from_management_cluster(context, management, cluster)
     else:
         parts = _from_state_directory(context, cluster, masking)
@@ -77,7 +77,7 @@ def _from_state_directory(context: Context, cluster: str | None, masking: Maskin
     for name in cluster_names(root):  # all clusters write to the log
         masking.without_free_text([_record(root / name / file) for file in ("cluster.yaml", "state.json")])
     if cluster is not None or cluster_names(root):
-        records = context.records(cluster, refresh=False)
+        records = context.records(cluster)
         if records.name not in cluster_names(root):
             records.require_applied()
         parts = {name: _record(records.directory / name) for name in RECORDS if (records.directory / name).is_file()}
@@ -99,12 +99,13 @@ def _record(file: Path) -> Any:
 
 def _from_management_cluster(context: Context, management: ManagementOptions, cluster: str | None) -> Parts:
     """Returns the object with its status, and what the operator has recorded of failed steps and of preflight."""
-    body = managed_cluster.read_object(context, management, cluster)
-    name = body["metadata"]["name"]
-    body["metadata"].pop("managedFields", None)
+    from sealcluster.cli.managers.outside_operator import OutsideOperator  # noqa: PLC0415 - the client is slow to load
+
+    manager = OutsideOperator(context, management, cluster)
+    body = {**manager.body, "metadata": {key: value for key, value in manager.body["metadata"].items() if key != "managedFields"}}
     readers: dict[str, Callable[[], Any]] = {
-        "evidence.json": lambda: failure_details.document(*managed_cluster.evidence(context, management, name)),
-        "preflight.json": lambda: preflight_table.document(name, managed_cluster.preflight(context, management, name)[1][0]),
+        "evidence.json": lambda: failure_details.document(manager.name, manager.evidence()),
+        "preflight.json": lambda: preflight_table.document(manager.name, manager.preflight(None, LoginOptions(), RegistryOptions()).checks),
     }
     parts: Parts = {"cluster.yaml": body}
     for file, read in readers.items():

@@ -20,7 +20,7 @@ def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgumen
     from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     context = make_context(ctx, common)
-    records = context.records(cluster, refresh=False)
+    records = context.records(cluster)
     name = records.require_applied().name
     with cluster_lock.hold(records.directory, "take-back"):
         destination = handover.load(records.directory)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from sealcluster.cli.context import Context, make_context
-from sealcluster.cli.management_plane.managed_cluster import selected_namespace
+from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.options import CommonOptions, ManagementOptions
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ def ui(
     ] = 0,
     browser: Annotated[bool, typer.Option(help="Open the page in the browser, if there is a desktop.")] = True,
 ) -> None:
-    """Show all clusters in a browser, until interrupted. Changes nothing, and connects to no host.
+    """Show all clusters in a browser, until interrupted. Changes nothing. Of the hosts, it asks only the API servers of self-managed clusters.
 
     `kubectl seal ui` shows the SealClusters of a management cluster that your kubeconfig may read. The address contains a secret, so that other users
     of this computer see nothing.
@@ -43,9 +43,9 @@ def ui(
         if management.given or context.program.startswith("kubectl"):
             context.environment.run(_managed(context, management, port, browser=browser))
         else:
-            from sealcluster.cli.state.live_records import LiveRecords  # noqa: PLC0415 - it imports aiohttp, which is slow to load
+            from sealcluster.cli.live_records import LiveRecords  # noqa: PLC0415 - it imports aiohttp, which is slow to load
 
-            context.environment.run(serve(LiveRecords(common.root), port, browser=browser))
+            context.environment.run(serve(LiveRecords(context), port, browser=browser))
     except KeyboardInterrupt:
         return  # the normal end
 

@@ -22,6 +22,8 @@ from sealcluster.core.masking import current_mask
 from sealcluster.core.ports import Management
 from sealcluster.engine.masking import LearningReader
 
+INTERVAL = 2.0
+"""Seconds between two reads with --follow."""
 READ_TIMEOUT = 30.0
 """Seconds for reading the logs of one host once."""
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 import typer
 
 from sealcluster.api import Host, SealCluster
+from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.environment import Connections
-from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Management
@@ -49,7 +49,7 @@ async def run_on_hosts(
                 shell = connections.shell(await resolve(host))
                 return Result(host.name, await shell.command(text, within=within, on_line=lambda line: on_line(host.name, line)))
             except SealError as error:
-                return Result(host.name, -1, f"{error.message}{f' (remedy: {cli_remedy(error.remedy)})' if error.remedy else ''}")
+                return Result(host.name, -1, f"{error.message}{f' (remedy: {on_command_line(error.remedy)})' if error.remedy else ''}")
 
     return list(await asyncio.gather(*(run(host) for host in hosts)))
 

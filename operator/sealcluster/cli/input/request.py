@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 
 from sealcluster.api import InvalidSealCluster, KeyRef, SealCluster, SecretRef
 from sealcluster.api.conditions import Reason
@@ -12,7 +11,7 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import credentials
 from sealcluster.cli.input.corrections import Draft
-from sealcluster.cli.input.manifests import ReferencedData, read_manifests
+from sealcluster.cli.input.manifests import ReferencedData
 from sealcluster.cli.input.ssh_keys import ConfiguredKeys
 from sealcluster.cli.options import LoginOptions, RegistryOptions
 from sealcluster.cli.state.records import Records
@@ -37,36 +36,21 @@ class Request:
     """For `run`: what the SealCluster was derived from."""
 
 
-def make_request(context: Context, cluster: str | None, file: Path | None, login: LoginOptions, registries: RegistryOptions) -> Request:
-    """Returns the request for a manifest file or, without one, for a cluster with records. Raises TerminalError if both were given."""
-    if file is None:
-        return Request(context.records(cluster).require_applied(), login=login, registries=registries)
-    if cluster is not None:
-        raise TerminalError(
-            f"reading the arguments: cluster {cluster} and a manifest cannot be combined",
-            reason=Reason.INVALID_SPEC,
-            remedy="pass only one of them",
-        )
-    manifests = read_manifests(file)
-    context.records(manifests.cluster.name)  # the copy of a self-managed cluster's records may be out of date
-    refuse_wrong_types(context, manifests.cluster)
-    return Request(manifests.cluster, manifests.referenced, login, registries)
-
-
 def refuse_wrong_types(context: Context, cluster: SealCluster) -> None:
     """Raises InvalidSealCluster for values that kubeadm cannot read, unless the running cluster has their document already."""
     if not type_errors(cluster.spec):
         return
-    state, _ = context.environment.run(context.records(cluster.name, refresh=False).management.load_state())
+    state, _ = context.environment.run(context.records(cluster.name).management.load_state())
     if problems := type_errors(cluster.spec, state):
         raise InvalidSealCluster(problems)
 
 
-def with_credentials(records: Records, request: Request) -> Request:
-    """Returns the request with the credentials from options and earlier commands in a Secret, to which the SealCluster refers."""
+def with_credentials(records: Records | None, request: Request) -> Request:
+    """Returns the request with the credentials from options and from the records in a Secret, to which the SealCluster refers."""
+    stored_secret = records.secret if records is not None else lambda _name: {}
     found = dict(request.referenced)
     name = credentials.secret_name(request.cluster)
-    stored, given = records.secret(name), found.get(("Secret", name), {})
+    stored, given = stored_secret(name), found.get(("Secret", name), {})
     options = credentials.from_options(request.login)
     data, default_key = credentials.merge(options, stored, given, preferred=request.keys.common)
     if default_key:
@@ -75,7 +59,7 @@ def with_credentials(records: Records, request: Request) -> Request:
         print_message("using the keys of ssh-agent")
     for secret, identity in request.keys.own.items():
         passwords = {key: value for key, value in data.items() if key not in credentials.OF_ONE_KEY}
-        own = {key: value for key, value in {**records.secret(secret), **options}.items() if key == "passphrase"}
+        own = {key: value for key, value in {**stored_secret(secret), **options}.items() if key == "passphrase"}
         found["Secret", secret] = credentials.with_keys({**passwords, **own}, identity)
     if not any(data.get(key) for key in credentials.LOGIN_KEYS) and not all(
         h.ssh and h.ssh.credentials_secret_ref for h in request.cluster.spec.hosts

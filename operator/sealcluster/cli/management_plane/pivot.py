@@ -10,9 +10,9 @@ from sealcluster.api import SealCluster
 from sealcluster.api.conditions import Reason
 from sealcluster.api.ssh import jump_hosts
 from sealcluster.cli.context import Context, show
+from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
-from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.state import handover
@@ -32,7 +32,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
 
     The caller holds the lock of the cluster.
     """
-    namespace = management.namespace or managed_cluster.selected_namespace(management)
+    namespace = management.namespace or selected_namespace(management)
     state, _ = context.environment.run(records.management.load_state())
     if state is None:
         raise TerminalError(

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
 from sealcluster.api import SealClusterStatus
-from sealcluster.cli.errors import cli_remedy
 from sealcluster.core.evidence import Evidence
 from sealcluster.status.conditions import moment, timestamp
+from sealcluster.status.display import Audience
 
 
 def evidence_from_status(status: SealClusterStatus) -> tuple[Evidence, ...]:
@@ -37,11 +37,11 @@ def of_host(entries: Sequence[Evidence], host: str | None) -> tuple[Evidence, ..
     return tuple(e for e in entries if host is None or e.host == host)
 
 
-def lines(entries: Sequence[Evidence], tail: int, rewrite: Callable[[str], str] = cli_remedy) -> list[str]:
-    """Returns the text, oldest entry first, with the last `tail` lines of each output (0: all). `rewrite` adapts each remedy."""
+def lines(entries: Sequence[Evidence], tail: int, audience: Audience) -> list[str]:
+    """Returns the text, oldest entry first, with the last `tail` lines of each output (0: all)."""
     found: list[str] = []
     for entry in entries:
-        found += [*([""] if found else []), *_entry(entry, tail, rewrite)]
+        found += [*([""] if found else []), *_entry(entry, tail, audience)]
     return found or ["no failed steps"]
 
 
@@ -50,14 +50,14 @@ def document(cluster: str, entries: Sequence[Evidence]) -> dict[str, Any]:
     return {"cluster": cluster, "failures": [{**entry.document(), "time": timestamp(moment(entry.time))} for entry in entries]}
 
 
-def _entry(entry: Evidence, tail: int, rewrite: Callable[[str], str]) -> list[str]:
+def _entry(entry: Evidence, tail: int, audience: Audience) -> list[str]:
     where = ", ".join(dict.fromkeys((entry.host or "cluster", entry.phase, entry.step)))
     code = [f"exit code {entry.exit_code}"] if entry.exit_code is not None else []
     attempts = [f"{entry.count} attempts"] if entry.count > 1 else []
     found = ["  ".join((timestamp(moment(entry.time)), where, ", ".join([*code, *attempts]))).rstrip()]
     found.append(f"  {entry.reason}: {entry.message}")
     if entry.remedy:
-        found.append(f"  remedy: {rewrite(entry.remedy)}")
+        found.append(f"  remedy: {audience.remedy(entry.reason, entry.remedy)}")
     found += _block("output", entry.output, tail)
     found += _block(f"log of {entry.unit}.service at that time", entry.unit_log, tail)
     return found

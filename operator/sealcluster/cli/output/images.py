@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from sealcluster.cli.errors import cli_remedy
+from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.output.columns import columns, table
 from sealcluster.core.builtin import inputs_of, recipe_of
 from sealcluster.core.images import ImageInfo
@@ -62,4 +62,4 @@ def findings(results: Sequence[Finding]) -> list[str]:
     for result in results:
         found += [f"FAILED  {result.source}", f"        {result.problem}"] if result.problem else [f"ok      {result.source}"]
     found.append(f"{sum(not result.problem for result in results)} of {len(results)} sources are fine")
-    return [*found, *dict.fromkeys(f"remedy: {cli_remedy(result.remedy)}" for result in results if result.remedy)]
+    return [*found, *dict.fromkeys(f"remedy: {on_command_line(result.remedy)}" for result in results if result.remedy)]

@@ -14,7 +14,8 @@ from rich.table import Table
 from rich.text import Text
 
 from sealcluster.api import HostState, HostStatus, SealClusterStatus
-from sealcluster.cli.output.report_changes import ReportChanges, local_note, waiting_for
+from sealcluster.cli.output.report_changes import Line, ReportChanges, StatusChanges, awaited, local_note, waiting_for
+from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.engine import Report
 from sealcluster.status.builder import status_of
 
@@ -37,7 +38,7 @@ class LiveProgress:
 
     def __init__(self, cluster: str, console: Console) -> None:
         self._display = LiveDisplay(cluster)
-        self._changes = ReportChanges()
+        self._changes, self._status_changes = ReportChanges(), StatusChanges()
         self._console = console
         self._live = Live(self._display, console=console, refresh_per_second=FRAMES_PER_SECOND, transient=True)
 
@@ -52,10 +53,18 @@ class LiveProgress:
 
     def update(self, report: Report) -> None:
         """Shows the newest report."""
-        for line in self._changes.next(report):
+        self._print_lasting(self._changes.next(report))
+        self._display.report = report
+
+    def follow(self, shown: StatusView, now: float) -> None:
+        """Shows the newest status of an operator."""
+        self._print_lasting(self._status_changes.next(shown))
+        self._display.followed = shown
+
+    def _print_lasting(self, lines: list[Line]) -> None:
+        for line in lines:
             if line.kind in ("key", "problem", "cleaned"):
                 self.print(line.text, line.style)
-        self._display.report = report
 
     def print(self, text: str, style: str = "") -> None:
         """Prints a line above the display, where it stays."""
@@ -68,6 +77,8 @@ class LiveDisplay:
 
     def __init__(self, cluster: str) -> None:
         self.report: Report | None = None
+        self.followed: StatusView | None = None
+        """Stands for the report if an operator does the work."""
         self._cluster = cluster
         self._started = time.monotonic()
         self._spinner = Spinner("dots")
@@ -80,26 +91,29 @@ class LiveDisplay:
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         """Renders the phase, the progress bar and the hosts."""
-        report = self.report
-        head = Table.grid(padding=(0, 1))
+        head, (title, status) = Table.grid(padding=(0, 1)), self._newest()
         elapsed = f"{int(self.elapsed()) // 60}:{int(self.elapsed()) % 60:02}"
-        if report is None:
+        if status is None:
             head.add_row(self._spinner.render(time.monotonic()), Text(f"{self._cluster}: connecting to the hosts"), Text(elapsed, "dim"))
             yield head
             return
-        title = str(report.step) if report.step else waiting_for(report)
-        if note := local_note(report):
-            title = f"{title}: {note}"
         cells = [self._spinner.render(time.monotonic()), Text(self._cluster, "bold"), Text(title, no_wrap=True, overflow="ellipsis")]
-        if report.step and report.step.total:
-            cells.append(ProgressBar(total=report.step.total, completed=report.step.done, width=24))
+        if status.progress and status.progress.total:
+            cells.append(ProgressBar(total=status.progress.total, completed=status.progress.done, width=24))
         head.add_row(*cells, Text(elapsed, "dim"))
-        yield Group(head, self._hosts(report, max(3, console.size.height - OTHER_LINES)))
+        yield Group(head, self._hosts(status.hosts, max(3, console.size.height - OTHER_LINES)))
 
-    def _hosts(self, report: Report, room: int) -> Table:
+    def _newest(self) -> tuple[str, SealClusterStatus | None]:
+        """Returns the title and the status to draw."""
+        report = self.report
+        if report is None:
+            return (awaited(self.followed), self.followed.status) if self.followed else ("", None)
         if self._status is None or self._status[0] is not report:
             self._status = (report, status_of(report, SealClusterStatus()))
-        hosts = self._status[1].hosts
+        title = str(report.step) if report.step and report.running else waiting_for(report) or str(report.step or "")
+        return ": ".join(filter(None, (title, local_note(report)))), self._status[1]
+
+    def _hosts(self, hosts: tuple[HostStatus, ...], room: int) -> Table:
         shown = hosts if len(hosts) <= room else _most_important(hosts, room)
         grid = Table.grid(padding=(0, 2))
         for column in range(4):

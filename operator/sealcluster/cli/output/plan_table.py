@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from sealcluster.cli.errors import cli_remedy
+from sealcluster.api import ConditionType, SealClusterStatus
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.output.newer_recipes import recipe_lines
-from sealcluster.cli.remedies import in_commands
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
+from sealcluster.status.display import planned
 from sealcluster.status.newer_recipes import newer_recipes
+from sealcluster.status.outcome import true_condition
 from sealcluster.status.warnings import warnings
 
 
@@ -47,8 +48,8 @@ def document(report: Report) -> dict[str, Any]:
                 "host": problem.host or None,
                 "reason": problem.reason,
                 "message": problem.message,
-                "remedy": in_commands(problem.remedy) or None,
-                "hint": in_commands(problem.remedy) or None,  # deprecated
+                "remedy": problem.remedy or None,
+                "hint": problem.remedy or None,  # deprecated
                 "needsPerson": problem.terminal,
                 "concernsCluster": problem.cluster,
             }
@@ -98,5 +99,28 @@ def _step(action: Action) -> list[str]:
 
 
 def _problem(problem: Problem) -> list[str]:
-    remedy = [f"    remedy: {cli_remedy(problem.remedy)}"] if problem.remedy else []
+    remedy = [f"    remedy: {problem.remedy}"] if problem.remedy else []
     return [f"  {'!' if problem.terminal else '~'} {problem.reason}: {problem.message}", *remedy]
+
+
+def reported_lines(name: str, status: SealClusterStatus) -> list[str]:
+    """Returns the plan in an operator's status as text."""
+    plan, stalled = status.plan, true_condition(status, ConditionType.STALLED)
+    notes = [f"stalled: {stalled.message}"] if stalled else []
+    notes += [*(f"warning: {text}" for text in status.warnings or ()), *recipe_lines(status.newer_recipes or ())]
+    if plan is None:
+        return [f"plan for {name}: {'no step can run' if stalled else 'nothing to do'}", *notes]
+    rows = [[step.host or "cluster", step.phase, planned(step)] for step in plan.steps]
+    more = [f"  … and {plan.total - len(rows)} more"] if plan.total > len(rows) else []
+    return [f"plan for {name}: {plan.total} steps", *columns(rows, "  "), *more, *notes]
+
+
+def reported_document(status: SealClusterStatus) -> dict[str, Any]:
+    """Returns the plan in an operator's status as data."""
+    stalled = true_condition(status, ConditionType.STALLED)
+    notes = {
+        "stalled": stalled.message if stalled else None,
+        "warnings": list(status.warnings or ()),
+        "newerRecipes": [newer.dump() for newer in status.newer_recipes or ()],
+    }
+    return (status.plan.dump() if status.plan else {"total": 0, "steps": []}) | {key: value for key, value in notes.items() if value}

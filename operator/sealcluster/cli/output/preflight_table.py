@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 from sealcluster.cli.output.columns import table
 from sealcluster.rules.preflight.checks import CLUSTER, Check
 
 
-def lines(results: list[Check], rewrite: Callable[[str], str] = str) -> list[str]:
-    """Returns the table, the failed checks and a summary. `rewrite` adapts each remedy."""
+def lines(results: list[Check]) -> list[str]:
+    """Returns the table, the failed checks and a summary."""
     rows = [[c.host or "cluster", c.id, _result(c), c.value, c.limit] for c in results]
     found = table(("HOST", "CHECK", "RESULT", "VALUE", "LIMIT"), rows)
     failed = [c for c in results if not c.ok]
@@ -19,7 +18,7 @@ def lines(results: list[Check], rewrite: Callable[[str], str] = str) -> list[str
     for check in failed:
         found.append(f"{_result(check)}: {f'{check.host}: ' if check.host and check.scope != CLUSTER else ''}{check.message}")
         if check.remedy:
-            found.append(f"  remedy: {rewrite(check.remedy)}")
+            found.append(f"  remedy: {check.remedy}")
     return [*found, "", _summary(results)]
 
 

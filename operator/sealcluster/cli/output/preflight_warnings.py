@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sealcluster.cli.errors import cli_remedy
+from sealcluster.api.remedies import on_command_line
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.preflight.checks import preflight
 from sealcluster.rules.preflight.report_line import Check
@@ -30,7 +30,7 @@ class PreflightWarnings:
                 alike.setdefault((check.message, check.remedy), []).append(check)
         lines = []
         for (message, remedy), checks in alike.items():
-            lines += [f"warning: {_hosts(checks)}{message}", f"  remedy: {cli_remedy(remedy)}"]
+            lines += [f"warning: {_hosts(checks)}{message}", f"  remedy: {on_command_line(remedy)}"]
         return lines
 
 

@@ -8,8 +8,12 @@ from typing import Protocol, Self
 
 from rich.console import Console
 
-from sealcluster.cli.output.report_changes import ReportChanges
+from sealcluster.cli.output.report_changes import Line, ReportChanges, StatusChanges, awaited, waiting_for
+from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.engine import Report
+
+LONGEST_SILENCE = 30.0
+"""Seconds after which a log says that the command still waits, and for what."""
 
 
 class ProgressView(Protocol):
@@ -25,6 +29,10 @@ class ProgressView(Protocol):
 
     def update(self, report: Report) -> None:
         """Shows the newest report of the engine."""
+        ...
+
+    def follow(self, shown: StatusView, now: float) -> None:
+        """Shows the newest status of an operator."""
         ...
 
     def print(self, text: str, style: str = "") -> None:
@@ -48,7 +56,8 @@ class ProgressLines:
     def __init__(self, console: Console) -> None:
         self._console = console
         self._started = time.monotonic()
-        self._changes = ReportChanges()
+        self._changes, self._status_changes = ReportChanges(), StatusChanges()
+        self._spoke_at: float | None = None
 
     def __enter__(self) -> Self:
         """Prepares nothing."""
@@ -59,7 +68,19 @@ class ProgressLines:
 
     def update(self, report: Report) -> None:
         """Prints what changed since the last report."""
-        for line in self._changes.next(report):
+        self._tell(self._changes.next(report), waiting_for(report), report.view.monotonic)
+
+    def follow(self, shown: StatusView, now: float) -> None:
+        """Prints what changed since the last status."""
+        self._tell(self._status_changes.next(shown), awaited(shown), now)
+
+    def _tell(self, lines: list[Line], state: str, now: float) -> None:
+        """Prints the lines or, after a long silence, what is still going on."""
+        if not lines and state and self._spoke_at is not None and now - self._spoke_at >= LONGEST_SILENCE:
+            lines = [Line("step", f"still: {state}", "dim")]
+        if lines or self._spoke_at is None:
+            self._spoke_at = now
+        for line in lines:
             self.print(line.text, line.style)
 
     def print(self, text: str, style: str = "") -> None:

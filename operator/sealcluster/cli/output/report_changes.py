@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from sealcluster.api import HostKeyPolicy
 from sealcluster.api.conditions import ConditionType
 from sealcluster.api.ssh import effective_ssh
-from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.input.pod_network import missing_network
 from sealcluster.cli.output.preflight_warnings import PreflightWarnings
+from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem, host_of_queue
 from sealcluster.engine import Report
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.host_removal import differences
+from sealcluster.status.outcome import cause_of, is_ready
 from sealcluster.status.warnings import warnings
 
 OUTPUT_LINES = 5
@@ -92,10 +94,7 @@ class ReportChanges:
             text = f"{problem.reason}: {problem.message}"
             current.add(text)
             if text not in self._problems:
-                found.append(Line("problem", text, "red" if problem.terminal else "yellow"))
-                if problem.remedy:
-                    found.append(Line("problem", f"  remedy: {cli_remedy(problem.remedy)}"))
-                found += [Line("problem", f"    {line}", "dim") for line in last_output(report, problem, OUTPUT_LINES)]
+                found += _problem(text, problem.remedy, last_output(report, problem, OUTPUT_LINES), is_terminal=problem.terminal)
         self._problems = current
         return found
 
@@ -131,6 +130,57 @@ class ReportChanges:
         if any(text.startswith(p.message) or p.message in text for p in report.problems):
             return []  # already shown as a problem
         return [Line("step", text, "bold")]
+
+
+class StatusChanges:
+    """The same for the statuses of an operator."""
+
+    def __init__(self) -> None:
+        self._shown: set[str] = set()
+        self._warnings: set[str] = set()
+
+    def next(self, shown: StatusView) -> list[Line]:
+        """Returns the events since the last status."""
+        events = {lines[0].text: lines for lines in _events(shown)}
+        new = [line for text, lines in events.items() if text not in self._shown | self._warnings for line in lines]
+        self._shown = set(events)
+        self._warnings.update(f"warning: {warning}" for warning in shown.status.warnings or ())
+        return new
+
+
+def _events(shown: StatusView) -> Iterator[list[Line]]:
+    """Yields the lines for each thing that a status tells: what runs, what has failed, warnings, and what is awaited."""
+    status, failure = shown.status, shown.status.last_failure
+    for step in status.plan.steps if status.plan else ():
+        if not step.waiting_for:
+            yield [Line("action", f"{step.host}: {step.what}" if step.host else step.what)]
+    if failure is not None:
+        remedy, output = shown.audience.remedy(failure.reason, failure.remedy), (failure.output or "").rstrip().splitlines()
+        yield _problem(f"{failure.reason}: {failure.message}", remedy, output[-OUTPUT_LINES:])
+    for host in status.hosts:
+        if host.message and not host.reason:
+            yield [Line("action", f"{host.name}: {host.message}")]
+        elif host.reason and (failure is None or (failure.host, failure.reason) != (host.name, host.reason)):
+            yield _problem(f"{host.reason}: {host.message}", shown.audience.remedy(host.reason), [])
+    for warning in status.warnings or ():
+        yield [Line("problem", f"warning: {warning}", "yellow")]
+    if text := awaited(shown):
+        yield [Line("step", text, "bold")]
+
+
+def awaited(shown: StatusView) -> str:
+    """Returns what an operator does or waits for; empty if the cluster is Ready."""
+    cause = cause_of(shown.status)
+    return shown.note or ("" if cause is None or is_ready(shown.status) else cause.message)
+
+
+def _problem(text: str, remedy: str, output: Sequence[str], *, is_terminal: bool = False) -> list[Line]:
+    remedies = [Line("problem", f"  remedy: {remedy}")] if remedy else []
+    return [
+        Line("problem", text, "red" if is_terminal else "yellow"),
+        *remedies,
+        *(Line("problem", f"    {line}", "dim") for line in output),
+    ]
 
 
 def local_note(report: Report) -> str:

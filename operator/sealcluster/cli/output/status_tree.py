@@ -5,16 +5,17 @@ Marks carry all the information that colours add on a terminal.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
 
 from sealcluster.api import HostState, SealClusterStatus
 from sealcluster.api.hosts import Host
 from sealcluster.api.status import Condition, ConditionStatus, Failure, HostStatus, PlanStep, Progress
-from sealcluster.cli.errors import cli_remedy
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.output.newer_recipes import recipe_lines
-from sealcluster.status.display import STOPPED, HostRow, Tone, condition_tone, explanation, failure_remedy, host_row, planned
+from sealcluster.core.presence import Presence
+from sealcluster.status.display import STOPPED, Audience, HostRow, Tone, condition_tone, explanation, host_row, planned
 
 STEPS = 4
 """Steps that are shown for one host."""
@@ -109,8 +110,10 @@ class StatusView:
     """The command that is changing the cluster, if any."""
     note: str = ""
     """An additional message for the user."""
-    rewrite: Callable[[str], str] = cli_remedy
-    """Adapts a remedy to the reader."""
+    audience: Audience = field(default_factory=Audience)
+    document: Mapping[str, Any] = field(default_factory=dict)
+    """The object, for scripts. They get it with `status`."""
+    presence: Presence = field(default_factory=Presence)
 
 
 def lines(shown: StatusView, most: int = 0) -> list[str]:
@@ -124,7 +127,8 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
         head.append(status.endpoint)
     if status.nodes:
         head.append(f"control plane {status.nodes.control_plane}, workers {status.nodes.workers}")
-    found = ["   ".join(head)]
+    found = [shown.presence.message, f"  remedy: {shown.presence.remedy}", shown.note, ""] if shown.presence.is_absent else []
+    found.append("   ".join(head))
     found += tree(status, shown.hosts, most)
     found.append("")
     summary = ready.message if ready is not None else ""
@@ -133,8 +137,8 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
         found.append(f"{'' if known else 'progress: '}{status.progress.message}{_bar(status.progress)}")
     if rest := explanation(status):
         found.append(rest)
-    if shown.note:
-        found.append(shown.note)
+    if not shown.presence.is_absent:
+        found += filter(None, (shown.note, "; ".join(filter(None, (shown.presence.message, shown.presence.remedy)))))
     if shown.busy:
         found.append(f"{shown.busy} is changing this cluster")
     if status.certificates is not None:
@@ -145,7 +149,7 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
     found += ["", "conditions", *columns([_condition(c, summary) for c in status.conditions], "  ")]
     found += recipe_lines(status.newer_recipes or ())
     if status.last_failure is not None:
-        found += ["", "last failure", *_failure(status.last_failure, shown.rewrite)]
+        found += ["", "last failure", *_failure(status.last_failure, shown.audience)]
     return found
 
 
@@ -161,12 +165,12 @@ def _condition(condition: Condition, summary: str) -> list[str]:
     return [MARKS[condition_tone(condition)], condition.type, condition.status.value, condition.reason, message]
 
 
-def _failure(failure: Failure, rewrite: Callable[[str], str]) -> list[str]:
+def _failure(failure: Failure, audience: Audience) -> list[str]:
     where = f"{failure.host or 'cluster'}, {failure.phase}" + (f", {failure.step}" if failure.step != failure.phase else "")
     code = f" (exit code {failure.exit_code})" if failure.exit_code is not None else ""
     found = [f"  {failure.time}  {where}{code}", f"  {failure.reason}: {failure.message}"]
-    if remedy := failure_remedy(failure):
-        found.append(f"  remedy: {rewrite(remedy)}")
+    if remedy := audience.remedy(failure.reason, failure.remedy):
+        found.append(f"  remedy: {remedy}")
     if failure.output:
         found += ["  output (last lines):", *(f"    {line}" for line in failure.output.splitlines()[-10:])]
     return found

@@ -60,10 +60,9 @@ class PlainScreen:
 
 
 class TerminalScreen:
-    """Redraws the text in place, cut to the height of the terminal. With `keep_last`, prints the last text in full at the end."""
+    """Redraws the text in place, cut to the height of the terminal. Prints the last text in full at the end."""
 
-    def __init__(self, console: Console, *, keep_last: bool = True) -> None:
-        self._keep_last = keep_last
+    def __init__(self, console: Console) -> None:
         self._console = console
         self._live = Live(console=console, auto_refresh=False, vertical_overflow="crop", transient=True)
         self._lines: list[str] = []
@@ -76,7 +75,7 @@ class TerminalScreen:
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         """Restores the cursor and prints the last text in full."""
         self._live.stop()
-        if self._lines and self._keep_last:
+        if self._lines:
             self._console.print(_unwrapped(self._lines))
 
     def draw(self, lines: Sequence[str]) -> None:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
 from sealcluster.api import (
     RESTORE_ANNOTATION,
@@ -19,13 +18,16 @@ from sealcluster.api import (
     SealClusterStatus,
     parse,
 )
+from sealcluster.api.built_in import OPERATOR
 from sealcluster.api.conditions import Reason
 from sealcluster.cli import lost_records
 from sealcluster.cli.context import Context
 from sealcluster.cli.environment import Connections
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.credentials import secret_name
-from sealcluster.cli.session import desired_of
+from sealcluster.cli.managers.operator import Body, RemoteOperator, view_of
+from sealcluster.cli.output.status_tree import StatusView
+from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
@@ -34,18 +36,19 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import KEY_FILES
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay
+from sealcluster.core.presence import Presence, absent, unknown
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.state import StateRecord
+from sealcluster.engine import Report
 from sealcluster.engine.connections import FirstHostKeys, target
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pivot import resource_of
+from sealcluster.kube.presence import PresenceReader, by_deployment, lease_of
 from sealcluster.kube.resources import SEALCLUSTERS
 
 log = logging.getLogger("sealcluster.cli")
-
-Body = dict[str, Any]
 
 _NOT_COPIED = (RESTORE_ANNOTATION, RETRY_ANNOTATION, TAKEN_BACK_ANNOTATION, "kubectl.kubernetes.io/last-applied-configuration")
 """Annotations that are only for the operator. A restore that it has refused must not begin with the next command."""
@@ -56,7 +59,7 @@ _OF_THIS_COMPUTER = (secret_data.AGENT, secret_data.IDENTITY)
 class OwnCluster:
     """One cluster, with the newest records that are known of it. They reach the state directory only with `store`."""
 
-    def __init__(self, connections: Connections, records: Records, state: StateRecord, pki: PKI) -> None:
+    def __init__(self, connections: Connections, records: Records, state: StateRecord, pki: PKI, now: Callable[[], float]) -> None:
         self._connections = connections
         self.records, self.name = records, records.name
         self.cluster, self.state, self.pki = records.require_applied(), state, pki
@@ -64,6 +67,7 @@ class OwnCluster:
         self._kubeconfig: str | None = None
         self._status: SealClusterStatus | None = None
         self._login = records.secret(secret_name(self.cluster))
+        self._presence = PresenceReader(now)
 
     async def connect(self) -> KubeClient:
         """Returns a client for the cluster's API. Raises TransientError if no API server answers.
@@ -89,9 +93,32 @@ class OwnCluster:
             raise TerminalError(
                 f"reading SealCluster {OPERATOR_NAMESPACE}/{self.name}: it does not exist, so nobody manages the cluster",
                 reason=Reason.NEEDS_COMMAND_LINE,
-                remedy=f"run `sealcluster take-back {self.name}`, then `sealcluster retry {self.name}`",
+                remedy=_way_back(self.name),
             )
         return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", **body}
+
+    async def presence(self, client: KubeClient, body: Body) -> Presence:
+        """Returns whether the operator holds the cluster."""
+        found = (
+            (await self._presence.of_all(client, [body]))[0]
+            if lease_of(body)
+            else await by_deployment(client, OPERATOR_NAMESPACE, OPERATOR)
+        )
+        return replace(found, remedy=_way_back(self.name)) if found.is_absent else found
+
+    async def observe(self) -> Report:
+        """Observes the hosts once, with the copy of the records."""
+        return await observe_once(
+            desired_of(self.records.require_applied()), self._connections.ports(ReadOnlyManagement(self.records.management))
+        )
+
+    async def finish(self) -> None:
+        """Brings the copy of the records up to date. Warns if that fails."""
+        try:
+            await self.read(await self.connect())
+            await self.store_copy()
+        except SealError as error:
+            print_message(f"warning: the local copy of the records is not up to date: {error.message}")
 
     async def read(self, client: KubeClient) -> Body:
         """Reads all records of the operator, and returns the SealCluster."""
@@ -101,7 +128,7 @@ class OwnCluster:
             raise TerminalError(
                 f"reading the records of {self.name} in {OPERATOR_NAMESPACE}: they are missing, or those of another cluster",
                 reason=Reason.NEEDS_COMMAND_LINE,
-                remedy=f"run `sealcluster take-back {self.name}`, then `sealcluster retry {self.name}`",
+                remedy=_way_back(self.name),
             )
         self.cluster, self.state, self.pki = _local_form(body, state), state, pki
         self._kubeconfig = await there.load_kubeconfig()
@@ -208,22 +235,46 @@ async def own_cluster(context: Context, records: Records) -> AsyncIterator[OwnCl
             remedy="move the directory away, and run `sealcluster recover --from-host ADDRESS`",
         )
     async with context.environment.connect(context.common.root, records.settings()) as connections:
-        yield OwnCluster(connections, records, state, pki)
+        yield OwnCluster(connections, records, state, pki, context.environment.now)
 
 
-def refresh(context: Context, records: Records) -> Body | None:
-    """Brings the state directory up to the operator's records, and returns its SealCluster. Warns and returns None if that fails."""
+def remote_operator(context: Context, records: Records) -> RemoteOperator:
+    """Returns the operator inside the cluster."""
+    link, watch = partial(own_cluster, context, records), f"sealcluster status {records.name} --watch"
+    return RemoteOperator(context, records.name, link, watch, ready_words="is ready and manages itself")
 
-    async def work() -> Body | None:
+
+def refresh(context: Context, records: Records) -> StatusView | SealError:
+    """Brings the state directory up to the operator's records, and returns its status. Warns and returns the error if that fails."""
+
+    async def work() -> StatusView | SealError:
         async with own_cluster(context, records) as own:
-            body = None
+            found: StatusView | SealError
             try:
-                body = await own.read(await own.connect())
+                client = await own.connect()
+                body = await own.read(client)
+                found = view_of(body, await own.presence(client, body))
             except SealError as error:
                 print_message(f"warning: {error.message}; using the last copy of its records", error.remedy)
+                found = error
             if not cluster_lock.holder(records.directory):  # otherwise another command is writing them
                 await own.store_copy()
-            return body
+            return found
 
     with context.spinner(f"reading the records inside {records.name}"):
         return context.environment.run(work())
+
+
+def presence_in(name: str, reading: StatusView | SealError) -> Presence:
+    """Returns what a reading tells of the operator. Without its SealCluster or its records, it cannot hold the cluster."""
+    if isinstance(reading, StatusView):
+        return reading.presence
+    return (
+        absent(reading.message, _way_back(name))
+        if reading.reason is Reason.NEEDS_COMMAND_LINE
+        else unknown(reading.message, reading.remedy)
+    )
+
+
+def _way_back(name: str) -> str:
+    return f"run `sealcluster take-back {name}`, then `sealcluster retry {name}`"

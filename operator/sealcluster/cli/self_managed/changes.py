@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import secrets
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sealcluster.api import RETRY_ANNOTATION, SUPPLIED_IMAGES_ANNOTATION, InvalidSealCluster, parse
+from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, InvalidSealCluster, parse
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.own_operator import needs_supply
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane.pivot import for_operator, texts_for_operator
-from sealcluster.cli.options import Format, WaitOptions
-from sealcluster.cli.self_managed.access import Body, own_cluster
-from sealcluster.cli.self_managed.follow import follow
-from sealcluster.cli.session import acknowledge, desired_of, holder_identity
+from sealcluster.cli.managers.operator import Body, retry_annotation, with_lost
+from sealcluster.cli.options import WaitOptions
+from sealcluster.cli.self_managed.access import own_cluster
+from sealcluster.cli.session import desired_of, holder_identity
 from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TransientError
@@ -27,20 +26,17 @@ from sealcluster.kube.errors import Conflict
 from sealcluster.kube.pivot import put_text, resource_of
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.rules.self_management import refused_inside
-from sealcluster.status.conditions import moment, timestamp
 
 
-def change(
-    context: Context, records: Records, request: Request, wait: WaitOptions, output: Format, stored: Callable[[], None] = lambda: None
-) -> bool:
-    """Gives the operator the requested SealCluster and its Secrets, and follows it. Returns True if the cluster is Ready."""
+def change(context: Context, records: Records, request: Request, wait: WaitOptions, stored: Callable[[], None]) -> dict[str, str]:
+    """Gives the operator the requested SealCluster and its Secrets. Returns the annotation by which its answer is recognised."""
     before, wanted = records.require_applied(), request.cluster
     annotations: dict[str, str | None] = dict(wanted.metadata.annotations)
     labels: dict[str, str | None] = dict(wanted.metadata.labels)
     if request.based_on is not None:  # it was made from the present object, so what it lacks was removed
         annotations = dict.fromkeys(before.metadata.annotations) | annotations
         labels = dict.fromkeys(before.metadata.labels) | labels
-    asked = _retry(context)
+    asked = retry_annotation(context)
     annotations[SUPPLIED_IMAGES_ANNOTATION] = _supply(context, records, request) if needs_supply(wanted.spec, records.settings()) else None
 
     async def work() -> None:
@@ -52,7 +48,7 @@ def change(
             in_force = parse({**for_operator(before), "spec": own.state.accepted}).spec
             if problems := list(refused_inside(own.name, in_force, wanted.spec, own.state)):
                 raise InvalidSealCluster(problems)
-            patch = _metadata_patch(body, _with_lost(annotations | asked, body, wait), labels)
+            patch = _metadata_patch(body, with_lost(annotations | asked, body, wait), labels)
             if parse(for_operator(wanted)).spec != own.cluster.spec:  # the same spec with its defaults written out would count as a change
                 patch.append({"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]})
             for (kind, name), (data, given) in texts_for_operator(records, wanted, request.referenced).items():
@@ -67,7 +63,7 @@ def change(
             await own.store_copy()
 
     context.environment.run(work())
-    return follow(context, records, asked, wait.timeout_seconds, output)
+    return asked
 
 
 def _supply(context: Context, records: Records, request: Request) -> str:
@@ -84,30 +80,6 @@ def _supply(context: Context, records: Records, request: Request) -> str:
     for problem in problems:
         print_message(f"warning: {problem.message}", problem.remedy)
     return supplied_text(supplied)
-
-
-def ask(context: Context, records: Records, annotations: Mapping[str, str], wait: WaitOptions) -> bool:
-    """Sets annotations that ask for something once, and follows the operator. Returns True if the cluster is Ready."""
-    asked = {**annotations, **_retry(context)}
-
-    async def work() -> None:
-        async with own_cluster(context, records) as own:
-            client = await own.connect()
-            wanted = _with_lost(asked, await own.find(client), wait)
-            await client.patch(SEALCLUSTERS, own.name, {"metadata": {"annotations": wanted}}, OPERATOR_NAMESPACE)
-
-    context.environment.run(work())
-    return follow(context, records, asked, wait.timeout_seconds, Format.TEXT)
-
-
-def _retry(context: Context) -> dict[str, str]:
-    """Returns the annotation with which failed steps are retried at once, as in every command. No two commands share its value."""
-    return {RETRY_ANNOTATION: f"{timestamp(moment(context.environment.now()))}@{secrets.token_hex(2)}"}
-
-
-def _with_lost(annotations: Mapping[str, str | None], body: Body, wait: WaitOptions) -> dict[str, str | None]:
-    lost = acknowledge(body["metadata"].get("annotations") or {}, wait.lost_hosts) if wait.lost_hosts else {}
-    return {**annotations, **lost}
 
 
 def _metadata_patch(body: Body, annotations: Mapping[str, str | None], labels: Mapping[str, str | None]) -> list[dict[str, Any]]:

@@ -7,9 +7,11 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.state import private_files
+from sealcluster.api.remedies import ManagedBy
+from sealcluster.cli.state import cluster_lock, private_files
 from sealcluster.core.errors import TerminalError
 from sealcluster.rules.self_management import command_line_remedy
+from sealcluster.status.display import Audience
 
 FILE = "handed-over.json"
 
@@ -81,3 +83,9 @@ def refuse(directory: Path, doing: str, command: str = "the same command") -> No
         remedy=f"finish it: sealcluster pivot {destination.name} -n {destination.namespace} "
         f"(if that SealCluster does not exist, you can delete {directory / FILE} instead)",
     )
+
+
+def audience(directory: Path) -> Audience:
+    """Returns for whom the remedies of this cluster are written: users of the command line, who must resume unless somebody is at work."""
+    is_tended = cluster_lock.holder(directory) or load(directory)
+    return Audience(ManagedBy.COMMAND_LINE, "" if is_tended else f"`sealcluster retry {directory.name}`")

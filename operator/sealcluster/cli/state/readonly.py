@@ -12,12 +12,11 @@ from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.state.management import LocalManagement
 from sealcluster.core.builtin import Origin
 from sealcluster.core.errors import StateConflict, TerminalError, TransientError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.ports import PKI, Credentials, Progress, PullAuth
+from sealcluster.core.ports import PKI, Credentials, Management, Progress, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 
@@ -28,7 +27,7 @@ class ReadOnlyManagement:
     `unsaved`: Secrets and ConfigMaps by (kind, name) that come from options or a manifest. They hide stored ones.
     """
 
-    def __init__(self, stored: LocalManagement, unsaved: Mapping[tuple[str, str], Mapping[str, str]] | None = None) -> None:
+    def __init__(self, stored: Management, unsaved: Mapping[tuple[str, str], Mapping[str, str]] | None = None) -> None:
         self._stored = stored
         self._unsaved = unsaved or {}
         self._state: StateRecord | None = None

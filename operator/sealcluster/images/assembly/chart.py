@@ -11,6 +11,7 @@ from itertools import accumulate
 from urllib.parse import quote, urljoin, urlsplit
 
 from sealcluster.api.network import Registry
+from sealcluster.api.remedies import worded
 from sealcluster.core.add_ons import ADD_ON, SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import BUILT_FROM, UNCERTAIN, UNPACKED, ChartScan, Input, Origin, built_from
 from sealcluster.core.digest import digest
@@ -98,7 +99,8 @@ async def build_chart(build: BuildContext, ref: str, arch: str, origin: Origin) 
         containers = await find_containers(foreign, references, arch, origin.inputs)
         await pull_containers(foreign, containers, arch)
     except (ImageNotFound, ImageAuthFailed, ArchMismatch) as error:
-        error.remedy = "; ".join(filter(None, (error.remedy, "to leave this container image out, list it in chart.excludeImages")))
+        leave_out = "to leave this container image out, list it in chart.excludeImages"
+        error.remedy = worded("{}; {}", error.remedy, leave_out) if error.remedy else leave_out
         raise
     inputs = [Input(place.name, place.version, ref, f"sha256:{hashlib.sha256(packed).hexdigest()}"), *(each.input for each in containers)]
     inputs += [Input("not packed", "", _UNPACKED_SOURCE, labels[UNPACKED])] if labels[UNPACKED] else []

@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from sealcluster.api.remedies import worded
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
@@ -183,6 +184,8 @@ class Sources:
             yield
         except (RegistryUnavailable, ImageNotFound, ImageAuthFailed) as error:
             error.remedy = self._remedy(error, host)
+            if isinstance(error, ImageAuthFailed):
+                error.from_mirror = self.mirror.server(host) is not None
             raise
 
     def _remedy(self, error: SealError, host: str) -> str:
@@ -190,7 +193,7 @@ class Sources:
         if isinstance(error, RegistryUnavailable) and error.remedy:  # the cause is known, and it is not the way to the server
             return error.remedy
         if server is None and isinstance(error, RegistryUnavailable):
-            return f"if {host} cannot be reached from here, set a proxy, or {REMEDY}"
+            return worded("if {} cannot be reached from here, set a proxy, or {}", host, REMEDY)
         if server is None:
             return error.remedy
         if isinstance(error, ImageAuthFailed):

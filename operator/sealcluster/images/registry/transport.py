@@ -15,6 +15,7 @@ from pathlib import Path
 import aiohttp
 from yarl import URL
 
+from sealcluster.api.remedies import IN_INSECURE_SETTING, TO_EXTRA_AUTHORITIES, worded
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable, RegistryUntrusted
 from sealcluster.images.manifest import load_json
 from sealcluster.images.mirror import REMEDY as MIRROR_REMEDY
@@ -136,7 +137,7 @@ class Transport:
         if target.scheme != "https" and not (target.scheme == "http" and allowed):
             raise RegistryUntrusted(
                 f"pulling {what}: {url.host} redirects to {target.scheme}://{target.authority}, which is not encrypted",
-                remedy="if that is intended, allow plain HTTP for this host in the operator's settings",
+                remedy=worded("if that is intended, allow plain HTTP for this host {}", IN_INSECURE_SETTING),
             )
         other_host = not allowed and not is_listed(target, (login.host,))
         if target.user is not None or target.password is not None or (other_host and is_local_address(target.host or "")):
@@ -240,7 +241,7 @@ class _TranslateErrors:
                 remedy=_certificate_remedy(error.certificate_error),
             ) from None
         if isinstance(error, aiohttp.ClientSSLError):
-            remedy = "if the registry uses plain HTTP, allow it for this host in the operator's settings; for a mirror, write http://"
+            remedy = worded("if the registry uses plain HTTP, allow it for this host {}; for a mirror, write http://", IN_INSECURE_SETTING)
             raise RegistryUnavailable(f"pulling {self._what}: the TLS handshake with {self._host} failed", remedy=remedy) from None
         if isinstance(error, aiohttp.InvalidURL):
             raise ImageCorrupt(f"pulling {self._what}: {self._host} sent an invalid URL") from None
@@ -259,7 +260,7 @@ def _tls(extra_ca: str) -> ssl.SSLContext:
         except (ssl.SSLError, ValueError) as error:
             raise RegistryUntrusted(
                 "reading the certificate authorities for registries: the file contains no valid certificate",
-                remedy="add the registry's CA in PEM format to the operator's extra CA certificates",
+                remedy=worded("add the registry's CA in PEM format {}", TO_EXTRA_AUTHORITIES),
             ) from error
     return context
 
@@ -270,13 +271,13 @@ def _certificate_remedy(error: Exception) -> str:
         return "check the clock of the computer that runs SealCluster; if it is right, the server needs a new certificate"
     if code in _OTHER_NAME:
         return "use a name of the server that its certificate has"
-    return "add the registry's CA to the operator's extra CA certificates"
+    return worded("add the registry's CA {}", TO_EXTRA_AUTHORITIES)
 
 
 def _local_address_refused(what: str, host: str) -> RegistryUntrusted:
     return RegistryUntrusted(
         f"pulling {what}: {host} is an address of the operator's own machine",
-        remedy="use the registry's network address, or allow this one in the operator's settings",
+        remedy=worded("use the registry's network address, or allow this one {}", IN_INSECURE_SETTING),
     )
 
 
@@ -285,7 +286,7 @@ def _origin(url: URL) -> tuple[str, str, int | None]:
 
 
 def _proxy_refusal(what: str, host: str, status: int) -> RegistryUnavailable:
-    remedy = f"let the proxy reach {host} and the sites that it redirects to, or {MIRROR_REMEDY}"
+    remedy: str = worded("let the proxy reach {} and the sites that it redirects to, or {}", host, MIRROR_REMEDY)
     if status == 407:
         remedy = "check user and password in the proxy's URL"
     return RegistryUnavailable(f"pulling {what}: the proxy refuses the connection to {host} with status {status}", remedy=remedy)
@@ -293,9 +294,9 @@ def _proxy_refusal(what: str, host: str, status: int) -> RegistryUnavailable:
 
 def _unavailable(message: str, response: aiohttp.ClientResponse) -> RegistryUnavailable:
     """Return the error for a server that answers, but does not deliver now."""
-    remedy = "the server answers, but has a fault: try again later, or tell those who run it"
+    remedy: str = "the server answers, but has a fault: try again later, or tell those who run it"
     if response.status == 429:
-        remedy = f"the server's rate limit is used up: wait, add a login for it to spec.pullSecretRefs, or {MIRROR_REMEDY}"
+        remedy = worded("the server's rate limit is used up: wait, add a login for it to spec.pullSecretRefs, or {}", MIRROR_REMEDY)
     return RegistryUnavailable(message, delay=_delay(response), remedy=remedy)
 
 

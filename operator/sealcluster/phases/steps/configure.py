@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import KUBEADM_CLUSTER, worded
 from sealcluster.core import paths
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import HostView
@@ -34,7 +35,7 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
             step=SETTINGS_JOB,
             exit_code=error.exit_code,
             output=error.output,
-            remedy="correct or undo the change of the texts that spec.apiServer refers to, or of spec.kubeadm.cluster",
+            remedy=worded("correct or undo the change of the texts that spec.apiServer refers to, or of {}", KUBEADM_CLUSTER),
         ) from error
 
 

@@ -7,6 +7,7 @@ with a built-in image.
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import RETRY, worded
 from sealcluster.core.errors import JobFailed, TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job
@@ -51,8 +52,5 @@ async def convert(context: Context, host: HostView, job: Job) -> None:
             step=error.step,
             exit_code=error.exit_code,
             output=error.output,
-            remedy=(
-                "the host has gone back to its former installation; remove the cause, "
-                "then set the annotation sealcluster.io/retry to a new value"
-            ),
+            remedy=worded("the host has gone back to its former installation; remove the cause, then {}", RETRY),
         ) from error

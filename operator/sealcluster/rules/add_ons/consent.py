@@ -13,6 +13,7 @@ from sealcluster.core.objects import Object, ObjectId, annotation, short_list, u
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.change import Change, Takeover
 from sealcluster.rules.add_ons.survey import release_text
+from sealcluster.rules.commands import request_command
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 _ROUTINE_KINDS = ("Pod", "ReplicaSet", "ControllerRevision", "EndpointSlice")
@@ -88,7 +89,7 @@ def _refuse_losses(view: ClusterView, change: Change) -> TerminalError | None:
     value = f"{ACKNOWLEDGEMENT_PREFIX}{name}@{digest_items(change.losses.items())[:8]}"
     if value in map(str.strip, view.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION, "").split(",")):
         return None
-    command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {ACKNOWLEDGE_DATA_ANNOTATION}={value}"
+    command = request_command(view, ACKNOWLEDGE_DATA_ANNOTATION, value)
     message = f"changing the add-on {name} would cost data: {short_list(list(change.losses.values()), most=8)}"
     return _refusal(view, change, message, f"undo the edit, or save the data and go on: {command}")
 

@@ -125,7 +125,7 @@ def is_withdrawn(view: ClusterView) -> bool:
     """Return whether a person has removed the request. An older value that Git has put back withdraws nothing."""
     value = view.annotations.get(RESTORE_ANNOTATION)
     if value is None:
-        return view.keeps_annotations  # those of the command line last for one command only
+        return view.by_operator  # those of the command line last for one command only
     return not value
 
 

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
@@ -18,6 +19,7 @@ from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
+from sealcluster.rules.commands import restore_command
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
     ETCD_RESTORE,
@@ -29,7 +31,7 @@ from sealcluster.rules.etcd.restore import (
     snapshot_of,
     source_of,
 )
-from sealcluster.rules.host_removal import acknowledge_command, acknowledged, out_of_reach, replaced
+from sealcluster.rules.host_removal import acknowledged, acknowledgement, out_of_reach, replaced
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 from sealcluster.rules.self_management import command_line_remedy
 
@@ -282,8 +284,7 @@ def leaving_source_problems(view: ClusterView, source: HostView) -> tuple[Proble
     if other is None:
         remedy = f"repair etcd on {source.name}"
     else:
-        annotation = f"{RESTORE_ANNOTATION}={unused_value(view.state, RESTORE_ANNOTATION, other)}"
-        command = f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}"
+        command = restore_command(view, unused_value(view.state, RESTORE_ANNOTATION, other))
         remedy = f"restore another snapshot: {command}"
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
@@ -355,8 +356,9 @@ def _remedy_with_new_request(view: ClusterView, lost: Iterable[HostView], reques
 
 def _remedy_for_lost_hosts(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
     """Return the remedy that acknowledges these hosts as lost and restores etcd without them."""
-    command = f"{acknowledge_command(view, *lost)} {RESTORE_ANNOTATION}={request}"
+    command = restore_command(view, request, acknowledgement(view, *lost))
     host, revision = parse_request(request)
     what = "a snapshot" if revision else f"etcd from the data of {host}, which lack any writes that it had not applied"
-    removal = "remove them from spec.hosts and " if view.by_operator else ""  # `sealcluster restore` does that itself
+    # `sealcluster restore` removes them itself.
+    removal = "remove them from spec.hosts and " if view.managed_by is ManagedBy.OUTSIDE_OPERATOR else ""
     return f"{BRING_BACK}, {removal}restore {what}: {command}"

@@ -14,6 +14,7 @@ import statistics
 from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import KUBEADM_KUBELET, LOSS, worded
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
@@ -240,8 +241,9 @@ def _check_same_machine(view: ClusterView, host: HostView, facts: HostFacts) -> 
         value=facts.machine_id,
         limit=recorded_id,
         message=f"another machine answers at {host.address} than the one that was installed",
-        remedy="remove the host from the spec, acknowledge the loss with the annotation "
-        f"sealcluster.io/acknowledge-lost: {host.name}={recorded_id}, then add the new machine",
+        remedy=worded(
+            "remove the host from the spec, acknowledge the loss with {} {}={}, then add the new machine", LOSS, host.name, recorded_id
+        ),
     )
 
 
@@ -318,8 +320,9 @@ def check_cgroups(view: ClusterView, host: HostView, facts: HostFacts) -> Iterat
         value=f"v{facts.cgroup}",
         limit="v2" if refused else "",
         message=f"the host uses cgroup v{facts.cgroup}, which kubelet refuses from Kubernetes v1.{CGROUP_V2_SINCE} on",
-        remedy="boot the host with the kernel parameter systemd.unified_cgroup_hierarchy=1, or set "
-        "failCgroupV1: false in spec.kubeadm.kubelet",
+        remedy=worded(
+            "boot the host with the kernel parameter systemd.unified_cgroup_hierarchy=1, or set failCgroupV1: false in {}", KUBEADM_KUBELET
+        ),
     )
 
 

@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import Any
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import KUBEADM_KUBELET, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
@@ -47,7 +48,7 @@ def check_disks(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator
         remedy = f"free or add disk space below {path}"
         if reserved:
             message += f", because the kubelet evicts pods below {reserved}"
-            remedy += ", or lower evictionHard in spec.kubeadm.kubelet"
+            remedy = worded("{}, or lower evictionHard in {}", remedy, KUBEADM_KUBELET)
         yield Check(
             host.name,
             check_id,

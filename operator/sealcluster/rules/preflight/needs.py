@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import KUBEADM_KUBELET, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
@@ -80,7 +81,7 @@ def _check_swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator
             value=f"{facts.swap_mib} MiB",
             limit="0 MiB",
             message=f"{facts.swap_mib} MiB of swap are on: {consequence}",
-            remedy="turn it off (swapoff -a, and in /etc/fstab), or set failSwapOn: false in spec.kubeadm.kubelet",
+            remedy=worded("turn it off (swapoff -a, and in /etc/fstab), or set failSwapOn: false in {}", KUBEADM_KUBELET),
         )
 
 

@@ -9,6 +9,7 @@ from itertools import chain
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.network import LoadBalancer, ProxyMode
+from sealcluster.api.remedies import POD_SUBNET, SERVICE_SUBNET, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT
@@ -84,9 +85,14 @@ def _check_subnets(view: ClusterView, host: HostView, facts: HostFacts) -> Itera
             ok=clash is None,
             value=clash or "",
             message=f"the host has {kind} {clash}, which overlaps spec.network.{field} {subnet}",
-            remedy=f"choose another spec.network.{field}",
+            remedy=worded("choose another {}", _subnet_field(field)),
         )
         yield _check_resolver(view, host, facts, field, subnet)
+
+
+def _subnet_field(field: str) -> str:
+    """Return how a remedy names this field of spec.network."""
+    return {"podSubnet": POD_SUBNET, "serviceSubnet": SERVICE_SUBNET}.get(field, f"spec.network.{field}")
 
 
 def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: str, subnet: str) -> Check:
@@ -97,7 +103,7 @@ def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: 
         remedy = "use another resolver on the host"
     else:
         level = ERROR
-        remedy = f"choose another spec.network.{field}, or another resolver"
+        remedy = worded("choose another {}, or another resolver", _subnet_field(field))
     return Check(
         host.name,
         f"{field.lower()}-resolver",

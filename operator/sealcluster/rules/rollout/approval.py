@@ -19,6 +19,7 @@ from sealcluster.core.requests import is_approved, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
+from sealcluster.rules.commands import request_command
 from sealcluster.rules.kubernetes_versions import snapshot_from
 from sealcluster.rules.rollout.operating_system import task_text
 
@@ -66,7 +67,7 @@ def missing_approval(view: ClusterView, phase: str) -> Problem | None:
     if is_approved(view.state, view.annotations, wanted):
         return None
     text = f"update {wanted} of the hosts waits for its approval"
-    command = _annotate_command(view, APPROVE_ANNOTATION, wanted)
+    command = request_command(view, APPROVE_ANNOTATION, wanted)
     return Problem(Reason.AWAITING_APPROVAL, text, phase=phase, remedy=f"approve it: {command}", cluster=True)
 
 
@@ -82,13 +83,9 @@ def missing_restore(view: ClusterView, phase: str) -> Problem:
         f"everything that was written to the cluster's API since {since} would be lost"
     )
     request = unused_value(view.state, RESTORE_ANNOTATION, f"{host}/{snapshot.revision}")
-    command = _annotate_command(view, RESTORE_ANNOTATION, request)
+    command = request_command(view, RESTORE_ANNOTATION, request)
     remedy = f"to restore it: {command}; to lose nothing, set spec.images to an image of {running} or newer"
     return Problem(Reason.AWAITING_RESTORE, text, phase=phase, remedy=remedy, cluster=True)
-
-
-def _annotate_command(view: ClusterView, annotation: str, value: str) -> str:
-    return f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}={value}"
 
 
 def closed_window(view: ClusterView, phase: str) -> Problem | None:

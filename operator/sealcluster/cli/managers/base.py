@@ -1,0 +1,132 @@
+"""What a command may ask of a cluster's manager. Whatever a manager cannot do, it refuses with the reason."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from sealcluster.api import SealCluster, SealClusterStatus
+from sealcluster.cli.context import Context
+from sealcluster.cli.input.request import Request
+from sealcluster.cli.options import Format, LoginOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.output.status_tree import StatusView
+from sealcluster.core.evidence import Evidence
+from sealcluster.core.ports import Management
+from sealcluster.engine import Report
+from sealcluster.status.display import Audience
+from sealcluster.status.preflight_report import StoredReport
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Look:
+    """The present state of a cluster, from which a command makes its request."""
+
+    status: SealClusterStatus
+    report: Report | None = None
+    """What this command has observed itself; None if the status is an operator's."""
+    problems: Sequence[tuple[str, str]] = ()
+    """What went wrong with snapshots and backups, each with its remedy."""
+
+
+@dataclass(frozen=True)
+class Plan:
+    """What would be done, for people and for scripts."""
+
+    lines: Sequence[str]
+    document: Mapping[str, Any]
+    differs: bool
+    blocked: bool = False
+
+
+@dataclass(frozen=True)
+class Wish:
+    """Something that is to be done once."""
+
+    command: str
+    annotations: Mapping[str, str]
+    phrase: str
+    """What it is, as in "asked the operator to …". `{}` stands for the cluster."""
+    without: Sequence[str] = ()
+    """Lost hosts to remove from the spec first."""
+
+
+class Manager(ABC):
+    """One cluster, as its manager has it. Methods that change it end the command, with a code that tells the result."""
+
+    context: Context
+    name: str
+
+    @abstractmethod
+    def cluster(self) -> SealCluster:
+        """Returns the SealCluster. Raises TerminalError if there is none."""
+
+    @abstractmethod
+    def with_records(self, work: Callable[[Management], Awaitable[T]]) -> T:
+        """Runs the work with the cluster's state record, keys and Secrets."""
+
+    @abstractmethod
+    def audience(self) -> Audience:
+        """Returns for whom remedies are written."""
+
+    @abstractmethod
+    def status(self) -> StatusView:
+        """Returns the status, with how fresh it is."""
+
+    @abstractmethod
+    def watch(self, draw: Callable[[StatusView], None]) -> None:
+        """Draws the status again and again, until the cluster is deleted or the user interrupts."""
+
+    @abstractmethod
+    def look(self, *, backups: bool = False) -> Look:
+        """Returns the state without regard to images. `backups`: with those in the S3 store."""
+
+    @abstractmethod
+    def plan(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> Plan:
+        """Returns what the request would do or, without one, what is left to do."""
+
+    @abstractmethod
+    def preflight(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> StoredReport:
+        """Returns the results of all checks, for the request or for the cluster as it is."""
+
+    @abstractmethod
+    def evidence(self) -> tuple[Evidence, ...]:
+        """Returns the failed steps."""
+
+    @abstractmethod
+    def job_logs(self, host: str | None, shown: Sequence[Evidence], *, follow: bool, jobs: int | None, step: str, tail: int) -> None:
+        """Prints what `logs` shows after these failed steps."""
+
+    @abstractmethod
+    def kubeconfig(self) -> str:
+        """Returns the admin kubeconfig."""
+
+    @abstractmethod
+    def signing_key(self) -> str | None:
+        """Returns the public key that verifies the backups, if there is one."""
+
+    @abstractmethod
+    def unfinished(self, annotation: str, phase: str) -> str:
+        """Returns the value of the annotation with which this phase has begun something and not finished it; else an empty text."""
+
+    def require_changeable(self, doing: str) -> None:  # noqa: B027 - only a cluster that was handed away is not
+        """Raises TerminalError if no command can change the cluster this way."""
+
+    @abstractmethod
+    def require_control(self, doing: str, command: str) -> None:
+        """Raises TerminalError if this manager cannot do what stops the cluster's API. `command` does it after a take-back."""
+
+    @abstractmethod
+    def request(self, wish: Wish, wait: WaitOptions) -> None:
+        """Has the wish carried out."""
+
+    @abstractmethod
+    def retry(self, login: LoginOptions, registries: RegistryOptions, wait: WaitOptions, output: Format, data: Sequence[str]) -> None:
+        """Has failed steps retried at once. `data`: hosts and add-ons whose data may be given up."""
+
+    @abstractmethod
+    def take_snapshots(self, output: Format, *, schedule: bool) -> Look | None:
+        """Has snapshots of etcd taken. Returns the state afterwards; None if the command does not wait for them."""

@@ -1,0 +1,265 @@
+"""An operator in a management cluster as the manager. Commands read its objects, annotate the SealCluster, and wait only with --timeout."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import aclosing, asynccontextmanager
+from dataclasses import replace
+from functools import cached_property
+
+import typer
+
+from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SNAPSHOT_ANNOTATION, Reason, SealCluster, SealClusterStatus, parse
+from sealcluster.cli.context import Context, show
+from sealcluster.cli.environment import selected_namespace
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.hosts.job_logs import INTERVAL
+from sealcluster.cli.input.request import Request
+from sealcluster.cli.inspect import Subject, checks_of, from_operator, plan_of
+from sealcluster.cli.managers.base import Look, Manager, Plan, T, Wish
+from sealcluster.cli.managers.operator import Body, RemoteOperator, is_passing, nobody, readings, retry_annotation, view_of
+from sealcluster.cli.options import Format, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions, given_options, refuse_options
+from sealcluster.cli.output import failure_details, plan_table
+from sealcluster.cli.output.status_tree import StatusView
+from sealcluster.cli.session import refuse_ineffective
+from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
+from sealcluster.core.evidence import Evidence
+from sealcluster.core.presence import Presence, unknown
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.errors import Refused
+from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.presence import PresenceReader
+from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.status.display import Audience, without_operator
+from sealcluster.status.outcome import unfinished_request
+from sealcluster.status.preflight_report import StoredReport, loads
+
+_OWN_ACCESS = "the operator logs in with the Secrets of its spec, and has its own settings for registries"
+
+
+class _Link:
+    """The way to a SealCluster in a management cluster."""
+
+    def __init__(self, client: KubeClient, namespace: str, name: str, now: Callable[[], float]) -> None:
+        self.client, self._namespace, self._name, self._presence = client, namespace, name, PresenceReader(now)
+
+    async def connect(self) -> KubeClient:
+        return self.client
+
+    async def find(self, client: KubeClient) -> Body:
+        found = await client.find(SEALCLUSTERS, self._name, self._namespace)
+        if found is None:
+            raise invalid_spec(f"reading SealCluster {self._namespace}/{self._name}: it does not exist", "check the name and the namespace")
+        return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", **found}
+
+    async def presence(self, client: KubeClient, body: Body) -> Presence:
+        return (await self._presence.of_all(client, [body]))[0]
+
+    async def finish(self) -> None:
+        """Does nothing: this computer keeps no copy of the records."""
+
+
+class OutsideOperator(Manager):
+    """A SealCluster in the management cluster that the options select. Without a name, the only one in the namespace."""
+
+    def __init__(self, context: Context, management: ManagementOptions, name: str | None) -> None:
+        self.context, self._management = context, management
+        self._namespace = management.namespace or selected_namespace(management)
+        self.name = name or self._only_name()
+        self._place = f"{self._namespace}/{self.name}"
+        self._operator = RemoteOperator(context, self.name, self._link, f"kubectl seal status {self.name} -n {self._namespace} --watch")
+
+    def _only_name(self) -> str:
+        names = [str(body["metadata"]["name"]) for body, _ in objects(self.context, self._management, self._namespace, judged=False)]
+        if len(names) != 1:
+            remedy = f"name one of {', '.join(names)}" if names else "pass the namespace with -n"
+            raise invalid_spec(f"choosing a SealCluster in namespace {self._namespace}: there are {'several' if names else 'none'}", remedy)
+        return names[0]
+
+    @asynccontextmanager
+    async def _link(self) -> AsyncIterator[_Link]:
+        async with self.context.environment.management_client(self._management.kubeconfig, self._management.context) as client:
+            yield _Link(client, self._namespace, self.name, self.context.environment.now)
+
+    def _with_link(self, work: Callable[[_Link], Awaitable[T]]) -> T:
+        async def run() -> T:
+            async with self._link() as link:
+                return await work(link)
+
+        return self.context.environment.run(run())
+
+    @cached_property
+    def body(self) -> Body:
+        """The SealCluster as the API server had it when this command first asked."""
+        return self._with_link(lambda link: link.find(link.client))
+
+    @cached_property
+    def _reported(self) -> StatusView:
+        """The status as the operator wrote it. Whoever relies on it is warned first if that operator is gone."""
+        presence = self.status().presence
+        if presence.is_absent:
+            print_message(f"warning: {presence.message}", presence.remedy)
+        return replace(view_of(self.body, Presence()), presence=presence)
+
+    def cluster(self) -> SealCluster:
+        return parse({**self.body, "status": {}})
+
+    def with_records(self, work: Callable[[KubeManagement], Awaitable[T]]) -> T:
+        return self._with_link(lambda link: work(KubeManagement(link.client, self._namespace, self.name)))
+
+    def audience(self) -> Audience:
+        return Audience()
+
+    def status(self) -> StatusView:
+        body = self.body
+        return view_of(body, self._with_link(lambda link: link.presence(link.client, body)))
+
+    def watch(self, draw: Callable[[StatusView], None]) -> None:
+        async def work(link: _Link) -> None:
+            shown = None
+            async with aclosing(readings(link)) as found:
+                async for reading in found:
+                    if isinstance(reading, StatusView):
+                        draw(shown := reading)
+                    elif shown is None:
+                        raise reading
+                    elif is_passing(reading):
+                        draw(replace(shown, note=f"{reading.message}; showing the last known status", presence=unknown(reading.message)))
+                    else:
+                        draw(replace(shown, note="the SealCluster was deleted"))
+                        return
+
+        self._with_link(work)
+
+    def look(self, *, backups: bool = False) -> Look:
+        return Look(self._reported.status)
+
+    def plan(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> Plan:
+        if request is not None:
+            return self._observe(request, plan_of)
+        refuse_options(_OWN_ACCESS, given_options(login, registries), "leave it out, or pass a manifest with -f to observe from here")
+        status = without_operator(self._reported.status, self._reported.presence)
+        differs = self._reported.presence.is_absent or bool(status.plan and status.plan.total)
+        return Plan(plan_table.reported_lines(self.name, status), plan_table.reported_document(status), differs)
+
+    def preflight(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> StoredReport:
+        if request is not None:
+            return self._observe(request, checks_of)
+        refuse_options(_OWN_ACCESS, given_options(login, registries), "leave it out, or pass a manifest with -f to check from here")
+        _ = self._reported
+        found, source = self.with_records(lambda records: records.load_preflight()), f"reading Secret {self._place}-preflight"
+        if found is None:
+            remedy = f"wait until the operator has checked the hosts; if it does not, see {self._operator.watch_command}"
+            raise TerminalError(f"{source}: it does not exist", reason=Reason.SECRET_MISSING, remedy=remedy)
+        try:
+            return loads(found)
+        except ValueError as error:
+            raise invalid_spec(f"{source}: {error}", "delete it; the operator writes it again") from error
+
+    def _observe(self, request: Request, work: Callable[[Context, Subject], Awaitable[T]]) -> T:
+        """Observes the hosts from this computer, with the operator's records and Secrets and the spec of the request."""
+
+        async def observe(link: _Link) -> T:
+            body = await link.client.find(SEALCLUSTERS, self.name, self._namespace)
+            records = KubeManagement(link.client, self._namespace, self.name)
+            try:
+                return await work(self.context, await from_operator(records, self._namespace, body, request))
+            except Refused as error:
+                error.remedy = f"to observe from here, you need the right to get the Secrets in {self._namespace}, which hold the SSH keys"
+                raise
+
+        return self._with_link(observe)
+
+    def evidence(self) -> tuple[Evidence, ...]:
+        return self._failed_steps(self._reported.status)
+
+    def _failed_steps(self, status: SealClusterStatus) -> tuple[Evidence, ...]:
+        try:
+            found = self.with_records(lambda records: records.load_evidence())
+        except Refused as error:
+            print_message(f"{error.message}; showing the last failure in the status instead")
+            found = ()
+        return found or failure_details.evidence_from_status(status)
+
+    def job_logs(self, host: str | None, shown: Sequence[Evidence], *, follow: bool, jobs: int | None, step: str, tail: int) -> None:
+        """Prints new failures as the operator records them, if `follow` asks for that. It connects to no host."""
+        remedy = f"read them with `kubectl seal exec -c {self.name} -n {self._namespace}` in /var/lib/sealcluster/jobs"
+        refuse_options("for an operator's cluster, the logs of jobs are not read from the hosts", {"--jobs": jobs, "--step": step}, remedy)
+        printed, is_away = {(entry.key, entry.time) for entry in shown}, False
+        while follow:
+            self.context.environment.run(asyncio.sleep(INTERVAL))
+            try:
+                status = view_of(self._with_link(lambda link: link.find(link.client)), Presence()).status
+                entries, is_away = failure_details.of_host(self._failed_steps(status), host), False
+            except TransientError as error:  # the management cluster is away for a while: report it once and continue
+                if not is_away:
+                    print_message(error.message)
+                is_away = True
+                continue
+            for entry in (entry for entry in entries if (entry.key, entry.time) not in printed):
+                printed.add((entry.key, entry.time))
+                show(["", *failure_details.lines((entry,), tail, self.audience())])
+
+    def kubeconfig(self) -> str:
+        _ = self.body
+        found = self.with_records(lambda records: records.load_kubeconfig())
+        if found is None:
+            remedy = "wait until the control plane runs; the operator then creates it"
+            raise TerminalError(f"reading Secret {self._place}-kubeconfig: it does not exist", reason=Reason.SECRET_MISSING, remedy=remedy)
+        return found
+
+    def signing_key(self) -> str | None:
+        return view_of(self.body, Presence()).status.backup_signing_key
+
+    def unfinished(self, annotation: str, phase: str) -> str:
+        return unfinished_request(self._reported.status, self.body["metadata"].get("annotations") or {}, annotation, phase)
+
+    def require_control(self, doing: str, command: str) -> None:
+        """Raises nothing: this operator does not need the cluster's API."""
+
+    def request(self, wish: Wish, wait: WaitOptions, output: Format = Format.TEXT) -> None:
+        self._check_lost_hosts(wait)
+        presence, waits = self._reported.presence, wait.timeout is not None
+        if waits and presence.is_absent:
+            raise nobody(f"changing {self.name}", presence)
+        asked = {**wish.annotations, **(retry_annotation(self.context) if waits else {})}
+        self._operator.annotate(asked, wait)
+        print_message(f"asked the operator to {wish.phrase.format(self._place)}")
+        if waits:
+            raise typer.Exit(self._operator.follow(asked, wait.timeout_seconds, output))
+        print_message(f"to follow it: {self._operator.watch_command}")
+
+    def _check_lost_hosts(self, wait: WaitOptions) -> None:
+        """Refuses an acknowledgement without effect, by the status of the object."""
+        known = {host.name: host for host in self._reported.status.hosts}
+        wanted = set() if self.body["metadata"].get("deletionTimestamp") else {host["name"] for host in self.body["spec"]["hosts"]}
+        for name, machine in wait.lost_hosts.items():
+            host = known.get(name)
+            leaves = host is not None and host.reason == Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT  # also a host whose role changed
+            refuse_ineffective(name, machine, (host.machine_id or "") if host else "", stays=name in wanted and not leaves)
+
+    def retry(self, login: LoginOptions, registries: RegistryOptions, wait: WaitOptions, output: Format, data: Sequence[str]) -> None:
+        refuse_options(_OWN_ACCESS, given_options(login, registries), "change the Secret with kubectl, or the values of its chart")
+        if wait.timeout is None:
+            refuse_options("the command only asks the operator", {"--output": output is not Format.TEXT}, "add --timeout to wait for it")
+        annotations = retry_annotation(self.context) | ({ACKNOWLEDGE_DATA_ANNOTATION: ",".join(data)} if data else {})
+        self.request(Wish("retry", annotations, "retry {} now"), wait, output)
+
+    def take_snapshots(self, output: Format, *, schedule: bool) -> Look | None:
+        refuse_options("the operator takes snapshots on schedule by itself", {"--schedule": schedule})
+        refuse_options("--take only asks the operator", {"--output": output is not Format.TEXT}, "list them afterwards, without --take")
+        self.request(Wish("snapshots", {SNAPSHOT_ANNOTATION: self.context.timestamp()}, "take snapshots of {} now"), WaitOptions())
+        return None
+
+
+def objects(context: Context, management: ManagementOptions, namespace: str | None, *, judged: bool = True) -> list[tuple[Body, Presence]]:
+    """Returns the SealClusters of a namespace, or of all. If they are `judged`, each comes with whether an operator holds it."""
+
+    async def read() -> list[tuple[Body, Presence]]:
+        async with context.environment.management_client(management.kubeconfig, management.context) as client:
+            bodies = [body async for body in client.pages(SEALCLUSTERS, namespace)]
+            found = await PresenceReader(context.environment.now).of_all(client, bodies) if judged else [Presence()] * len(bodies)
+            return list(zip(bodies, found, strict=True))
+
+    return context.environment.run(read())

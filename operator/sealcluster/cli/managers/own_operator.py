@@ -1,0 +1,129 @@
+"""The operator inside a cluster as its manager. Changes go to that operator; everything else works with a copy of its records."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import aclosing
+from dataclasses import replace
+from typing import TypeGuard
+
+import typer
+
+from sealcluster.api import SNAPSHOT_ANNOTATION, SealCluster
+from sealcluster.cli.context import Context
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.own_operator import refuse_other_version
+from sealcluster.cli.input.request import Request
+from sealcluster.cli.managers.base import Look, Wish
+from sealcluster.cli.managers.local import LocalManager
+from sealcluster.cli.managers.operator import nobody, readings, retry_annotation
+from sealcluster.cli.options import Format, WaitOptions
+from sealcluster.cli.output.status_tree import StatusView
+from sealcluster.cli.reconcile import check_lost_hosts, checked_request
+from sealcluster.cli.self_managed import access, changes, transfer
+from sealcluster.cli.state import cluster_lock, handover
+from sealcluster.cli.state.records import Records
+from sealcluster.core.errors import SealError
+from sealcluster.core.presence import Operator, Presence, absent
+from sealcluster.rules.self_management import replaces_operator
+from sealcluster.status.builder import status_of
+from sealcluster.status.display import without_operator
+
+SNAPSHOTS_WITHIN = "15m"
+"""How long to wait for snapshots. The operator retries one that fails without end."""
+
+
+class OwnOperator(LocalManager):
+    """A self-managed cluster, or one whose handover to its operator was interrupted."""
+
+    def __init__(self, context: Context, records: Records) -> None:
+        super().__init__(context, records)
+        self._operator = access.remote_operator(context, records)
+        self._reading = access.refresh(context, records) if handover.is_inside(records.directory) else None
+
+    def presence(self) -> Presence:
+        if self._reading is None:
+            return absent("its handover was interrupted", f"finish it: sealcluster retry {self.name}")
+        return access.presence_in(self.name, self._reading)
+
+    def status(self) -> StatusView:
+        if _is_operators(self._reading):
+            return replace(self._reading, note="it manages itself")
+        return self._observed(super().status())
+
+    def watch(self, draw: Callable[[StatusView], None]) -> None:
+        async def work() -> None:
+            last = self.records.status()
+            async with access.own_cluster(self.context, self.records) as own, aclosing(readings(own)) as found:
+                async for self._reading in found:
+                    if _is_operators(self._reading):
+                        draw(self._reading)
+                    else:
+                        last = status_of(await own.observe(), last)
+                        draw(self._observed(self._view(last)))
+
+        self.context.environment.run(work())
+
+    def _observed(self, shown: StatusView) -> StatusView:
+        """Returns the status that this command has observed, with the reason why it is not the operator's."""
+        presence = self.presence()
+        status = without_operator(shown.status, presence, is_observed=True)
+        return replace(shown, status=status, presence=presence, note="this command has observed the hosts itself")
+
+    def require_changeable(self, doing: str) -> None:
+        """Raises nothing: changes go to the operator."""
+
+    def apply(
+        self,
+        command: str,
+        request: Request,
+        wait: WaitOptions,
+        output: Format,
+        stored: Callable[[], None] = lambda: None,
+        data: Sequence[str] = (),
+    ) -> None:
+        if not self._is_left_to_operator(command, request.cluster):
+            super().apply(command, request, wait, output, stored, data)
+            return
+        request = checked_request(self.context, self.records, request, wait, data)
+        asked = changes.change(self.context, self.records, request, wait, stored)
+        raise typer.Exit(self._operator.follow(asked, wait.timeout_seconds, output))
+
+    def request(self, wish: Wish, wait: WaitOptions) -> None:
+        raise typer.Exit(self._ask(wish, wait))
+
+    def take_snapshots(self, output: Format, *, schedule: bool) -> Look | None:
+        """Lets the operator take the snapshots. It has set the timer already."""
+        wish = Wish("snapshots", {SNAPSHOT_ANNOTATION: self.context.timestamp()}, "take snapshots of {}")
+        code = self._ask(wish, WaitOptions(timeout=SNAPSHOTS_WITHIN))
+        return Look(self.records.status(), problems=[("the new snapshots may be missing", "")] if code else ())
+
+    def _ask(self, wish: Wish, wait: WaitOptions) -> int:
+        self._is_left_to_operator(wish.command, self.cluster())
+        check_lost_hosts(self.context, self.records, self.cluster(), wait)
+        asked = {**wish.annotations, **retry_annotation(self.context)}
+        self._operator.annotate(asked, wait)
+        return self._operator.follow(asked, wait.timeout_seconds, Format.TEXT)
+
+    def _is_left_to_operator(self, command: str, wanted: SealCluster) -> bool:
+        """Returns True if the operator does the work. First finishes a handover that was interrupted. Raises TerminalError if there is none.
+
+        For another version of the operator, the cluster is taken back: only this package can assemble its image.
+        """
+        if replaces_operator(self.cluster().spec, wanted.spec):
+            refuse_other_version(wanted.spec)
+            with cluster_lock.hold(self.records.directory, command):
+                transfer.take_back(self.context, self.records)
+            print_message(f"the command line manages {self.name} until its operator is updated")
+            return False
+        if self._reading is None:
+            with cluster_lock.hold(self.records.directory, command):
+                transfer.hand_over(self.context, self.records)
+        elif self.presence().is_absent:
+            raise nobody(f"changing {self.name}", self.presence())
+        return True
+
+
+def _is_operators(reading: StatusView | SealError | None) -> TypeGuard[StatusView]:
+    """Returns True for a status behind which an operator stands."""
+    return isinstance(reading, StatusView) and reading.presence.operator is Operator.PRESENT

@@ -1,0 +1,38 @@
+"""Whether an operator holds a cluster. A status is only as fresh as that."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class Operator(StrEnum):
+    """What is known of the operator that wrote a status."""
+
+    PRESENT = "present"
+    ABSENT = "absent"
+    UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True, slots=True)
+class Presence:
+    """The answer, with a sentence for people unless the operator is present."""
+
+    operator: Operator = Operator.PRESENT
+    message: str = ""
+    remedy: str = ""
+
+    @property
+    def is_absent(self) -> bool:
+        """True if it is certain that nobody looks after the cluster."""
+        return self.operator is Operator.ABSENT
+
+
+def absent(why: str, remedy: str) -> Presence:
+    """Return the answer for a cluster that no operator holds."""
+    return Presence(Operator.ABSENT, f"no operator holds this cluster: {why}", remedy)
+
+
+def unknown(why: str, remedy: str = "") -> Presence:
+    """Return the answer for a cluster whose operator cannot be seen."""
+    return Presence(Operator.UNKNOWN, f"it is not known whether an operator holds this cluster: {why}", remedy)

@@ -1,0 +1,72 @@
+"""The commands that remedies name, written for the cluster's manager. Pure."""
+
+from __future__ import annotations
+
+from sealcluster.api import (
+    ACKNOWLEDGE_DATA_ANNOTATION,
+    ACKNOWLEDGE_LOST_ANNOTATION,
+    RESTORE_ANNOTATION,
+    RETIRE_AUTHORITIES_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
+    ROTATE_ENCRYPTION_KEY_ANNOTATION,
+    SNAPSHOT_ANNOTATION,
+    TAKE_OVER_ANNOTATION,
+)
+from sealcluster.core.view import ClusterView
+
+_COMMANDS = {
+    ACKNOWLEDGE_DATA_ANNOTATION: "retry {name} --acknowledge-data {value}",
+    ACKNOWLEDGE_LOST_ANNOTATION: "retry {name} --acknowledge-lost {value}",
+    RETIRE_AUTHORITIES_ANNOTATION: "rotate-authorities {name} --retire",
+    ROTATE_AUTHORITIES_ANNOTATION: "rotate-authorities {name}",
+    ROTATE_ENCRYPTION_KEY_ANNOTATION: "rotate-encryption-key {name}",
+    SNAPSHOT_ANNOTATION: "snapshots {name} --take",
+    TAKE_OVER_ANNOTATION: "take-over {name}",
+}
+"""The command that stands for an annotation where no operator reads one."""
+
+
+def request_command(view: ClusterView, annotation: str, value: str) -> str:
+    """Return how a person makes the request for which this annotation stands."""
+    if annotation == RESTORE_ANNOTATION:
+        return restore_command(view, value)
+    if view.by_operator:
+        return _annotate(view, annotation, value)
+    if annotation not in _COMMANDS:
+        return f'add the annotation {annotation}: "{value}" to the SealCluster, and apply it again'
+    return "sealcluster " + _COMMANDS[annotation].format(name=view.name, value=value)
+
+
+def restore_command(view: ClusterView, request: str, lost: str = "") -> str:
+    """Return how a person restores etcd. `lost` acknowledges lost hosts, as HOST=MACHINE-ID with commas."""
+    if view.by_operator and not view.inside:
+        if lost:
+            return f"{loss_command(view, lost)} {RESTORE_ANNOTATION}={request}"
+        return _annotate(view, RESTORE_ANNOTATION, request)
+    command = f"sealcluster restore {view.name} --snapshot {request.partition('@')[0].strip()}"
+    if lost:
+        command += f" --acknowledge-lost {lost}"
+    return f"sealcluster take-back {view.name}, then {command}" if view.inside else command
+
+
+def loss_command(view: ClusterView, lost: str) -> str:
+    """Return how a person acknowledges lost hosts. `lost` is HOST=MACHINE-ID with commas."""
+    if not view.by_operator:
+        return request_command(view, ACKNOWLEDGE_LOST_ANNOTATION, lost)
+    return f"kubectl annotate sealcluster {view.name} {ACKNOWLEDGE_LOST_ANNOTATION}={lost} -n {view.namespace} --overwrite"
+
+
+def removal_commands(view: ClusterView, host: str, lost: str) -> str:
+    """Return how a person takes a host out of the spec and acknowledges that it is lost."""
+    if not view.by_operator:
+        file = f"{view.name}.yaml"
+        edit = f"sealcluster status {view.name} -o yaml > {file}, delete {host} in that file"
+        return f"{edit}, then sealcluster apply -f {file} --acknowledge-lost {lost}"
+    index = next(index for index, listed in enumerate(view.spec.hosts) if listed.name == host)
+    path = f"/spec/hosts/{index}"
+    patch = f'[{{"op":"test","path":"{path}/name","value":"{host}"}},{{"op":"remove","path":"{path}"}}]'
+    return f"kubectl patch sealcluster {view.name} -n {view.namespace} --type=json -p '{patch}' && {loss_command(view, lost)}"
+
+
+def _annotate(view: ClusterView, annotation: str, value: str) -> str:
+    return f"kubectl annotate sealcluster {view.name} -n {view.namespace} --overwrite {annotation}={value}"
