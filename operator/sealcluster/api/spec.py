@@ -13,11 +13,11 @@ from sealcluster.api.images import ClusterImage, ConfigFile
 from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Certificates, DeletionPolicy, Rollout
 from sealcluster.api.network import Endpoint, Network, Registry
-from sealcluster.api.references import KeyRef, SecretRef
+from sealcluster.api.references import SecretRef, references_in
 from sealcluster.api.registries import WorkloadRegistry
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, Env, Flag, unique, unique_by
-from sealcluster.api.ssh import SSHSettings, effective_ssh, jump_hosts
+from sealcluster.api.ssh import SSHSettings, effective_ssh
 
 _CONTROL_PLANE = "('control-plane' in h.roles || 'master' in h.roles)"
 """CEL that is true for a control-plane host `h`. The API server sees roles as they were typed."""
@@ -176,17 +176,8 @@ class SealClusterSpec(ApiModel):
 
     def referenced_objects(self) -> tuple[tuple[str, str], ...]:
         """Returns kind and name of each Secret and ConfigMap that the spec refers to, without duplicates."""
-        secrets: list[SecretRef | KeyRef | None] = [*self.pull_secret_refs]
-        for ssh in (self.ssh, *(host.ssh for host in self.hosts)):
-            if ssh is not None:
-                secrets.append(ssh.credentials_secret_ref)
-                secrets.append(ssh.host_keys.known_hosts_secret_ref if ssh.host_keys else None)
-                secrets += [jump.credentials_secret_ref for jump in jump_hosts(ssh.bastion)]
-        if self.etcd.backup is not None:
-            secrets += [self.etcd.backup.credentials_secret_ref, self.etcd.backup.ca_secret_ref]
-        found = [("Secret", str(secret.name)) for secret in secrets if secret is not None]
-        found += [place[:2] for place in self.referenced_texts()]
-        return tuple(dict.fromkeys(found))
+        staying = self.model_copy(update={"images": tuple(image for image in self.images if not image.is_removed)})
+        return tuple(dict.fromkeys((kind, name) for _, kind, name in references_in(staying)))
 
     def entries_with_values_from(self, place: tuple[str, str, str]) -> list[str]:
         """Returns the names of the images that take values from this key of a Secret or ConfigMap."""

@@ -132,8 +132,7 @@ class RecordsGuard:
         parts = self._parts(view)
         if not current.number and not work:  # a cluster of an earlier release is left alone
             return False
-        has_changed = not parts.items() <= dict(current.parts).items()
-        if has_changed:
+        if generations.needs_generation(current, parts, has_work=any(not action.housekeeping for action in work)):
             return await self._begin_generation(view, parts)
         staying = (host for host in witnesses if not host.maintenance and not host.leaving)
         behind = [host.name for host in staying if host.facts is not None and host.facts.generation != current]

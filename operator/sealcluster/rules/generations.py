@@ -14,7 +14,7 @@ from enum import StrEnum
 from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
-from sealcluster.core.generation import Generation
+from sealcluster.core.generation import Generation, new_manager
 from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
 from sealcluster.core.plan import Hold, Problem
@@ -38,19 +38,10 @@ _WORDS = {
     _RESTORE: "a later restore of etcd",
 }
 """The words with which a message names a part of the records that differs."""
-_SETTINGS = (
-    "images",
-    "env",
-    "configs",
-    "network",
-    "endpoint",
-    "registry",
-    "kubeadm",
-    "certificates",
-    "etcd",
-    "rollout",
-)
-"""Fields of the spec that shape the cluster. The others tell how this manager works: logins, pause, deletion."""
+_OF_THE_MANAGER = ("adopt", "pullSecretRefs", "ssh", "installPackages", "deletionPolicy", "paused")
+"""Fields of the spec that tell how this manager works."""
+_SETTINGS = tuple(field.alias for field in SealClusterSpec.model_fields.values() if field.alias not in (None, "hosts", *_OF_THE_MANAGER))
+"""All other fields but the hosts. They shape the cluster, and so does a field that is added later."""
 _MAX_NAMES = 5
 """The number of hosts that a message names at most."""
 
@@ -104,6 +95,18 @@ def other_parts(view: ClusterView) -> dict[str, str]:
     if view.pki is not None:
         parts |= key_parts(view.pki)
     return parts
+
+
+def has_texts(state: StateRecord, texts: Sequence[str | None]) -> bool:
+    """Return whether these are the referenced texts of the record's generation, and so those that the hosts have got."""
+    return None not in texts and dict(state.current_generation.parts).get(_TEXTS) == _short_digest(list(texts))
+
+
+def needs_generation(current: Generation, parts: Mapping[str, str], *, has_work: bool) -> bool:
+    """Return whether the records differ from their generation. A field that an earlier release did not compare waits for work."""
+    known = dict(current.parts)
+    counted = (name for name in parts if has_work or name in known or not name.startswith("spec.") or not known)
+    return any(known.get(name) != parts[name] for name in counted)
 
 
 def _restore_part(state: StateRecord) -> str:
@@ -309,3 +312,12 @@ def with_superseding_generation(state: StateRecord, newer: Sequence[Generation],
         else:
             state = replace(state, earlier_generations=())
     return replace(state.with_generation(parts, manager), from_backup=False, newer_generation="", fence=fence)
+
+
+def superseded(state: StateRecord, holder: str) -> StateRecord:
+    """Return the record with a new fencing number. Whoever still uses the old one loses control of the cluster."""
+    if state.holder == holder:
+        return state
+    # A copy of the state directory is another manager from now on. Records that no host has confirmed must not count on.
+    handed = state if state.from_backup else state.with_generation({}, new_manager(holder, state.holder, state.fence))
+    return replace(handed, fence=state.fence + 1, holder=holder)
