@@ -140,6 +140,9 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 100000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 110000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 
+sim-managers: $(STAMP) ## two state directories, kubectl, outages, take-backs and handovers: make sim-managers SEED=1 RUNS=200
+	SEALCLUSTER_SEEDS=$(SEED):$(RUNS) $(BIN)/pytest -q -n $(JOBS) tests/unit/cli/test_two_directories.py
+
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200
 	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/scaling/test_random_edits.py
 
@@ -192,4 +195,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-edits image release image-lock setup check check-code check-sample audit fuzz test test-rest test-rest-unit test-rest-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-managers sim-edits image release image-lock setup check check-code check-sample audit fuzz test test-rest test-rest-unit test-rest-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

@@ -28,6 +28,7 @@ BUILTIN = (
     Kind("configmaps", "ConfigMap", "v1"),
     Kind("events", "Event", "events.k8s.io/v1"),
     Kind("namespaces", "Namespace", "v1"),
+    Kind("deployments", "Deployment", "apps/v1"),
     Kind("leases", "Lease", "coordination.k8s.io/v1"),
 )
 
@@ -175,4 +176,5 @@ class FakeKube:
 
 def _selected(found: Object, selector: str) -> bool:
     labels = found["metadata"].get("labels") or {}
-    return all(labels.get(k) == v for k, _, v in (term.partition("=") for term in selector.split(",") if term))
+    terms = (term.partition("=") for term in selector.split(",") if term)
+    return all(labels.get(key) == value if equals else key in labels for key, equals, value in terms)

@@ -34,7 +34,7 @@ from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
 from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.host_removal import what_is_left
-from sealcluster.rules.self_management import operator_entry, replaces_operator
+from sealcluster.rules.self_management import operator_entry, refuse_older_operator, replaces_operator
 from sealcluster.status.builder import History
 from sealcluster.status.conditions import moment, timestamp
 from sealcluster.status.preflight_report import all_checks, dumps
@@ -86,13 +86,15 @@ def apply_request(
 
 
 def _end(context: Context, command: str, records: Records, report: Report, wait: WaitOptions) -> NoReturn:
-    """Hands a Ready cluster over if it is to manage itself, then exits with a code that tells the result."""
+    """Hands the cluster over if it is to manage itself and its operator works, then exits with a code that tells the result."""
     if command == "run" and report.ready:
         print_message("before you use the cluster in production, follow the checklist in docs/production.md")
-    if not report.ready or operator_entry(report.view.spec) is None:
+    if operator_entry(report.view.spec) is None:
         raise typer.Exit(0 if report.ready else errors.BLOCKED)
     from sealcluster.cli.self_managed import follow, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
+    if not transfer.may_hand_over(context, records, report):
+        raise typer.Exit(errors.BLOCKED)
     with cluster_lock.hold(records.directory, command):
         if context.environment.run(records.management.load_state())[0] != report.view.state:
             raise TransientError(f"handing over {records.name}: another command has just changed it", remedy="run the same command again")
@@ -111,6 +113,7 @@ def _is_left_to_operator(context: Context, command: str, records: Records, wante
     from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     if replaces_operator(records.require_applied().spec, wanted.spec):
+        refuse_older_operator(records.name, records.require_applied().spec, wanted.spec)
         refuse_other_version(wanted.spec)
         with cluster_lock.hold(records.directory, command):
             transfer.take_back(context, records)
@@ -291,9 +294,11 @@ def _settings(records: Records, request: Request) -> Settings:
 
 def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, output: Format) -> Report:
     """Runs the engine to its end, stores the status and reports the result."""
+    from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
+
     history = History(records.status())
     try:
-        report = _run_engine(context, records, cluster, wait, history)
+        report, cluster = transfer.with_newest(context, records, cluster, lambda new: _run_engine(context, records, new, wait, history))
         if not report.ready and wants_packages(report.view):  # the answer holds for this command only
             allowed = cluster.model_copy(update={"spec": cluster.spec.model_copy(update={"install_packages": True})})
             report = _run_engine(context, records, allowed, wait, history)

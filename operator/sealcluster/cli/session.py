@@ -19,6 +19,7 @@ from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
+from sealcluster.rules.handover import can_leave_to_operator
 from sealcluster.rules.host_removal import ineffective_acknowledgement
 
 
@@ -108,6 +109,9 @@ def is_finished(report: Report) -> bool:
     tends_registry = report.ready and (copying(report.view) or storing_images(report.view) or pruning(report.view))
     if saving_keys(report.view) or tends_registry:
         return False
+    only_waits = report.assessment.applied and report.assessment.working is None
+    if only_waits and can_leave_to_operator(report.view, report.plans):  # that waits for a host that is down, however long it takes
+        return True
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
 
 

@@ -14,15 +14,13 @@ from typing import Any
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI
+from sealcluster.core.sides import Texts
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pki_store import ENCRYPTION, REQUIRED, suffixes
 from sealcluster.kube.resources import CONFIGMAPS, SEALCLUSTERS, SECRETS, Resource
-
-Texts = Mapping[tuple[str, str], Mapping[str, str]]
-"""Secrets and ConfigMaps of users by (kind, name)."""
 
 CREATE = "create"
 KEEP = "keep"

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core import sides
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.identity import Identity
 from sealcluster.core.ports import Credentials
@@ -16,9 +17,9 @@ from sealcluster.readers import user_text
 
 CREDENTIAL_KEYS = ("username", "password", "ssh-privatekey", "passphrase", "ssh-certificate", "become-password")
 """The keys of `kubernetes.io/basic-auth` and `kubernetes.io/ssh-auth`, plus three of our own."""
-AGENT = "ssh-agent"
+AGENT = sides.AGENT
 """Key with which the command line notes that the user's ssh-agent has keys for the hosts. The operator ignores it."""
-IDENTITY = "ssh-identity"
+IDENTITY = sides.IDENTITY
 """Key with which the command line notes the user's key files (`core.identity.Identity`). The operator ignores it."""
 DOCKER_CONFIG_KEY = ".dockerconfigjson"
 

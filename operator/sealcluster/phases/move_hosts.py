@@ -31,7 +31,7 @@ from sealcluster.rules.etcd.health import NOSPACE, alarms
 from sealcluster.rules.etcd.restore import ETCD_RESTORE, members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, ours
-from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
+from sealcluster.rules.names import MOVE_HOSTS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
 
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
@@ -55,7 +55,7 @@ class MoveHosts(Phase):
     A host that has lost its former address does not wait for its turn.
     """
 
-    name = "move-hosts"
+    name = MOVE_HOSTS
     title = "moving hosts to their new addresses"
     installs = False
     milestone = True

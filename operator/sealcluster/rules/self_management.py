@@ -9,6 +9,8 @@ from sealcluster.api import ClusterImage, Host, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.images import version_numbers
 from sealcluster.core.state import StateRecord
 from sealcluster.render.manifests import merged
 
@@ -45,6 +47,23 @@ def replaces_operator(before: SealClusterSpec, spec: SealClusterSpec) -> bool:
     """Return True if the spec names another built-in image of the operator. Only the package of that version can assemble it."""
     old, new = operator_entry(before), operator_entry(spec)
     return old is not None and new is not None and new.ref != old.ref and new.ref.startswith(f"{OPERATOR}:")
+
+
+def is_newer(ref: str, other: str) -> bool:
+    """Return True if both name the operator's built-in image, and the first one a later version."""
+    are_built_in = ref.startswith(f"{OPERATOR}:v") and other.startswith(f"{OPERATOR}:v")
+    return are_built_in and version_numbers(ref.partition(":")[2]) > version_numbers(other.partition(":")[2])
+
+
+def refuse_older_operator(name: str, before: SealClusterSpec, spec: SealClusterSpec) -> None:
+    """Raise TerminalError if the spec would put an older operator, and its CRD, in the place of the one that manages the cluster."""
+    old, new = operator_entry(before), operator_entry(spec)
+    if old is not None and new is not None and is_newer(old.ref, new.ref):
+        raise TerminalError(
+            f"changing {name}: its operator is {old.ref}, and spec.images names the older {new.ref}",
+            reason=Reason.INVALID_SPEC,
+            remedy=f"name {old.ref} there; to go back on purpose, {command_line_remedy(name, 'the same command')}",
+        )
 
 
 def refused_inside(name: str, before: SealClusterSpec, spec: SealClusterSpec, state: StateRecord) -> Iterator[FieldError]:

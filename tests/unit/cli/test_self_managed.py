@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from sealcluster.cli.input import own_operator
+from sealcluster.cli.self_managed import transfer
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import Handover, put_text
@@ -185,8 +186,10 @@ def test_an_operator_that_a_restore_brought_back_waits_for_the_command_line(lone
     lone.until("Ready")
     assert lone.cli("take-back").code == 0
     with monkeypatch.context() as patched:
-        patched.setattr("sealcluster.cli.reconcile.operator_entry", lambda _spec: None)  # as if the command ended just before
-        assert lone.cli("restore", "--snapshot", snapshot, "--yes").code == 0
+        # As if the command ended just before it looks at the restored API.
+        patched.setattr(transfer, "with_newest", lambda _context, _records, cluster, run: (run(cluster), cluster))
+        patched.setattr(transfer, "may_hand_over", lambda *_: False)
+        assert "default is ready" in lone.cli("restore", "--snapshot", snapshot, "--yes").err
     before = jobs(lone)
     stalled = lone.until("Stalled")
     assert (stalled["reason"], "sealcluster retry default" in stalled["message"]) == ("RecordsOutdated", True)

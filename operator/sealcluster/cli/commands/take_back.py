@@ -15,7 +15,7 @@ from sealcluster.core.errors import TerminalError
 def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgument = None) -> None:
     """Take a self-managed cluster back from the operator inside it, also while the cluster is down. Changes nothing on hosts.
 
-    Then restore, repair, move or delete it. The next command that leaves it Ready hands it over again.
+    Then restore, repair, move or delete it. The next command that leaves its operator working hands it over again.
     """
     from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
@@ -24,15 +24,15 @@ def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgumen
     name = records.require_applied().name
     with cluster_lock.hold(records.directory, "take-back"):
         destination = handover.load(records.directory)
-        if destination is None:
+        if destination is None and handover.load_base(records.directory) is None:
             print_message(f"the command line already manages {name}")
             return
-        if not destination.inside:
+        if destination is not None and not destination.inside:
             raise TerminalError(
                 f"taking {name} back: it does not manage itself, but was handed over to {destination}",
                 reason=Reason.INVALID_SPEC,
                 remedy="manage it there",
             )
         transfer.take_back(context, records)
-    print_message(f"the command line manages {name} again; the next command that leaves it Ready hands it over to its operator")
+    print_message(f"the command line manages {name} again; the next command that leaves its operator working hands it over")
     print_message(f"to see what it needs: sealcluster status {name}; to repair it and hand it over: sealcluster retry {name}")

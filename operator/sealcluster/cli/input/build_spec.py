@@ -26,9 +26,10 @@ from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.sides import LOCAL_LOGIN
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 
-CREDENTIALS = "cli"
+CREDENTIALS = LOCAL_LOGIN
 """Name of the Secret for credentials from the login options."""
 
 Document = dict[str, Any]

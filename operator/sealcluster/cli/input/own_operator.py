@@ -11,23 +11,26 @@ from urllib.parse import urlsplit
 from sealcluster.api import SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
+from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.text_files import read
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.images.mirror import NONE, VARIABLE, Mirror, split
 from sealcluster.render.manifests import merged
-from sealcluster.rules.self_management import operator_entry, value_at
+from sealcluster.rules.self_management import is_newer, operator_entry, value_at
 
 Document = dict[str, Any]
 
 
 def add_operator(spec: Document) -> None:
-    """Adds the operator of this version, or updates its entry. An image from a registry stays."""
+    """Adds the operator of this version, or updates its entry. An image from a registry stays, and so does a newer version."""
     entry = next((image for image in spec["images"] if image["name"] == OPERATOR), None)
     if entry is None:
         entry = {"name": OPERATOR, "ref": f"{OPERATOR}:"}
         spec["images"].append(entry)
-    if entry["ref"].startswith(f"{OPERATOR}:"):
+    if is_newer(entry["ref"], _own_image()):
+        print_message(f"note: the operator stays {entry['ref']}, which is newer than this command line")
+    elif entry["ref"].startswith(f"{OPERATOR}:"):
         entry["ref"] = _own_image()
     if entry.get("mode") == "Remove":
         del entry["mode"]

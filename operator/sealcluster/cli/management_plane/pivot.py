@@ -11,7 +11,6 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.ssh import jump_hosts
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.build_spec import CREDENTIALS
 from sealcluster.cli.management_plane import managed_cluster
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.output.columns import columns
@@ -19,11 +18,12 @@ from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.generation import new_manager
+from sealcluster.core.sides import OF_THIS_COMPUTER, Texts, operator_secret, operator_spec, with_operator_login
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece, Texts
-from sealcluster.kube.secret_data import AGENT, IDENTITY
+from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece
+from sealcluster.rules.generations import superseded
+from sealcluster.rules.handover import refuse_pivot, warnings_of_login
 from sealcluster.ssh.user_config import host_config, user_file
 
 
@@ -34,24 +34,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     """
     namespace = management.namespace or managed_cluster.selected_namespace(management)
     state, _ = context.environment.run(records.management.load_state())
-    if state is None:
-        raise TerminalError(
-            f"handing over {records.name}: no host was changed yet, so there is nothing to hand over",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"apply its manifest to the management cluster: {records.directory / 'cluster.yaml'}",
-        )
-    if state.rebuild:
-        raise TerminalError(
-            f"handing over {records.name}: its control plane is not built again yet",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"finish that: sealcluster retry {records.name}",
-        )
-    if cluster.deleting:
-        raise TerminalError(
-            f"handing over {records.name}: it is being deleted",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"finish the deletion: sealcluster delete {records.name} --reset",
-        )
+    refuse_pivot(cluster, state, str(records.directory / "cluster.yaml"))
 
     async def work() -> tuple[Destination, tuple[Piece, ...]]:
         async with context.environment.management_client(management.kubeconfig, management.context) as client:
@@ -86,7 +69,7 @@ async def transfer(
     assert state is not None  # the callers have checked it
     objects = Handover(client, destination.namespace, cluster.name)
     handed = superseded(state, f"pivot to {destination.namespace}/{destination.name}")
-    parcel = await _parcel(records, cluster, handed)
+    parcel = await _parcel(records, cluster, handed, inside=destination.inside)
     pieces = await objects.look(parcel)  # raises TerminalError before anything is written
     if handed != state and pieces[-1].todo == KEEP:
         raise TerminalError(
@@ -107,72 +90,48 @@ async def transfer(
         raise
 
 
-def superseded(state: StateRecord, holder: str) -> StateRecord:
-    """Returns the record with a new fencing number. Whoever still uses the old one loses control of the cluster."""
-    if state.holder == holder:
-        return state
-    # A copy of the state directory is another manager from now on. Records that no host has confirmed must not count on.
-    handed = state if state.from_backup else state.with_generation({}, new_manager(holder, state.holder, state.fence))
-    return replace(handed, fence=state.fence + 1, holder=holder)
-
-
-async def _parcel(records: Records, cluster: SealCluster, state: StateRecord) -> Parcel:
-    """Returns everything to write."""
-    inventory = {
-        name: replace(entry, credentials_secret=_new_names(cluster).get(entry.credentials_secret, entry.credentials_secret))
-        for name, entry in state.inventory.items()
-    }
+async def _parcel(records: Records, cluster: SealCluster, state: StateRecord, *, inside: bool) -> Parcel:
+    """Returns everything to write. A text that is lost does not keep a cluster from its own operator, which names it."""
     return Parcel(
-        state=replace(state, inventory=inventory),
+        state=with_operator_login(state, cluster.name),
         pki=await records.management.load_pki(),
         kubeconfig=await records.management.load_kubeconfig(),
-        texts={place: data for place, (data, _) in texts_for_operator(records, cluster, {}).items()},
+        texts={place: data for place, (data, _) in texts_for_operator(records, cluster, {}, may_lack=inside).items()},
         document=for_operator(cluster),
     )
 
 
-def _new_names(cluster: SealCluster) -> dict[str, str]:
-    """The credentials Secret gets the cluster's name, because a namespace may hold several clusters."""
-    return {CREDENTIALS: f"{cluster.name}-ssh"}
-
-
 def for_operator(cluster: SealCluster) -> dict[str, Any]:
     """Returns the SealCluster as an operator gets it."""
-    document: dict[str, Any] = _with_new_names(to_manifest(cluster), _new_names(cluster))
-    metadata = cluster.metadata.dump()
-    return {**document, "metadata": {key: metadata[key] for key in ("name", "labels", "annotations") if metadata.get(key)}}
+    metadata = {key: value for key, value in cluster.metadata.dump().items() if key in ("name", "labels", "annotations") and value}
+    return {**to_manifest(cluster), "metadata": metadata, "spec": operator_spec(cluster.spec, cluster.name)}
 
 
-def texts_for_operator(records: Records, cluster: SealCluster, given: Texts) -> dict[tuple[str, str], tuple[Mapping[str, str], bool]]:
+def texts_for_operator(
+    records: Records, cluster: SealCluster, given: Texts, *, may_lack: bool = False
+) -> dict[tuple[str, str], tuple[Mapping[str, str], bool]]:
     """Returns the Secrets and ConfigMaps of the spec as an operator gets them, and for each whether it is one of the `given` ones."""
     texts: dict[tuple[str, str], tuple[Mapping[str, str], bool]] = {}
     for kind, name in cluster.spec.referenced_objects():
         data = given.get((kind, name), records.data(kind, name))
+        if data is None and may_lack:
+            continue
         if data is None:
             raise TerminalError(
                 f"handing over {cluster.name}: the spec refers to {kind} {name}, which is not in the local records",
                 reason=Reason.SECRET_MISSING,
                 remedy="apply a manifest that contains it; for SSH credentials, run `sealcluster retry` with --key FILE",
             )
-        place = kind, _new_names(cluster).get(name, name) if kind == "Secret" else name
+        place = kind, operator_secret(name, cluster.name) if kind == "Secret" else name
         texts[place] = _without_agent(cluster, name, data) if kind == "Secret" else data, (kind, name) in given
     return texts
 
 
 def _without_agent(cluster: SealCluster, name: str, data: Mapping[str, str]) -> dict[str, str]:
     """Returns a Secret without the notes of the user's agent and key files, which the operator does not have."""
-    if IDENTITY in data and data.get("ssh-privatekey"):
-        print_message(
-            f"warning: the operator gets the first key in Secret {name} and the certificate beside it, but no other or renewed ones; "
-            "if the hosts need another one, put it into the operator's Secret"
-        )
-    if AGENT in data:
-        remedy = f"run `sealcluster retry {cluster.name} --key FILE` with a key that the hosts accept"
-        if not (data.get("ssh-privatekey") or data.get("password")):
-            text = f"handing over {cluster.name}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
-            raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
-        print_message(f"warning: the operator gets the key in Secret {name}, but none of ssh-agent; if the hosts need one, first {remedy}")
-    return {key: value for key, value in data.items() if key not in (AGENT, IDENTITY)}
+    for warning in warnings_of_login(cluster.name, name, data):
+        print_message(warning)
+    return {key: value for key, value in data.items() if key not in OF_THIS_COMPUTER}
 
 
 def warn_of_proxy_command(cluster: SealCluster) -> None:
@@ -188,20 +147,6 @@ def warn_of_proxy_command(cluster: SealCluster) -> None:
         return
     if address:
         print_message(f"warning: you reach {address} with a ProxyCommand; the operator runs none, and needs a route or spec.ssh.bastion")
-
-
-def _with_new_names(value: Any, new_names: dict[str, str]) -> Any:
-    """Returns the document with new names in all references to Secrets."""
-    if isinstance(value, list):
-        return [_with_new_names(item, new_names) for item in value]
-    if not isinstance(value, dict):
-        return value
-    found = {key: _with_new_names(item, new_names) for key, item in value.items()}
-    for key in ("credentialsSecretRef", "knownHostsSecretRef", "secretKeyRef"):
-        reference = found.get(key)
-        if isinstance(reference, dict) and reference.get("name") in new_names:
-            found[key] = {**reference, "name": new_names[reference["name"]]}
-    return found
 
 
 def _print_operator_settings(records: Records, cluster: SealCluster) -> None:

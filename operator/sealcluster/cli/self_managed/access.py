@@ -10,15 +10,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from sealcluster.api import (
-    RESTORE_ANNOTATION,
-    RETRY_ANNOTATION,
-    TAKEN_BACK_ANNOTATION,
-    InvalidSealCluster,
-    SealCluster,
-    SealClusterStatus,
-    parse,
-)
+from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, parse
 from sealcluster.api.conditions import Reason
 from sealcluster.cli import lost_records
 from sealcluster.cli.context import Context
@@ -35,6 +27,7 @@ from sealcluster.core.key_files import KEY_FILES
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay
 from sealcluster.core.records_copy import RecordsCopy
+from sealcluster.core.sides import OF_THE_OPERATOR, OF_THIS_COMPUTER
 from sealcluster.core.state import StateRecord
 from sealcluster.engine.connections import FirstHostKeys, target
 from sealcluster.kube import secret_data
@@ -46,11 +39,6 @@ from sealcluster.kube.resources import SEALCLUSTERS
 log = logging.getLogger("sealcluster.cli")
 
 Body = dict[str, Any]
-
-_NOT_COPIED = (RESTORE_ANNOTATION, RETRY_ANNOTATION, TAKEN_BACK_ANNOTATION, "kubectl.kubernetes.io/last-applied-configuration")
-"""Annotations that are only for the operator. A restore that it has refused must not begin with the next command."""
-_OF_THIS_COMPUTER = (secret_data.AGENT, secret_data.IDENTITY)
-"""Keys of a Secret that name the user's agent and key files. The cluster has no say in them."""
 
 
 class OwnCluster:
@@ -109,7 +97,7 @@ class OwnCluster:
         for kind, name in self.cluster.spec.referenced_objects():
             if (found := await client.find(resource_of(kind), name, OPERATOR_NAMESPACE)) is not None:
                 data = secret_data.decode({"kind": kind, **found})
-                self._texts[kind, name] = {key: text.decode(errors="replace") for key, text in data.items() if key not in _OF_THIS_COMPUTER}
+                self._texts[kind, name] = {key: text.decode(errors="replace") for key, text in data.items() if key not in OF_THIS_COMPUTER}
         return body
 
     async def store(self) -> None:
@@ -140,7 +128,7 @@ class OwnCluster:
         """Returns the Secrets and ConfigMaps that were read. The handover has renamed the Secret with the login."""
         name = secret_name(self.cluster)
         known = self.records.secret(name) or self._login
-        notes = {key: known[key] for key in _OF_THIS_COMPUTER if key in known}
+        notes = {key: known[key] for key in OF_THIS_COMPUTER if key in known}
         login = {**self._texts.get(("Secret", name), known), **notes}
         return {**self._texts, ("Secret", name): login} if login else dict(self._texts)
 
@@ -190,7 +178,7 @@ class OwnCluster:
 def _local_form(body: Body, state: StateRecord) -> SealCluster:
     """Returns the SealCluster without what only its API server and its operator need. An unreadable spec gives way to the one in force."""
     metadata = {key: body["metadata"][key] for key in ("name", "labels", "generation") if key in body["metadata"]}
-    metadata["annotations"] = {key: text for key, text in (body["metadata"].get("annotations") or {}).items() if key not in _NOT_COPIED}
+    metadata["annotations"] = {key: text for key, text in (body["metadata"].get("annotations") or {}).items() if key not in OF_THE_OPERATOR}
     try:
         return parse({**body, "metadata": metadata, "status": {}})
     except InvalidSealCluster:

@@ -1,10 +1,16 @@
-"""Hands a cluster over to the operator inside it, and takes it back. Each gives the records a new manager, so the former one stops."""
+"""Hands a cluster over to the operator inside it, and takes it back. Each gives the records a new manager, so the former one stops.
+
+In between, every command compares the state directory with the cluster (`rules.newer_side`), before and after its work.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
 
-from sealcluster.api import TAKEN_BACK_ANNOTATION, DeletionPolicy, SealCluster
+from sealcluster.api import SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.management_plane import pivot
@@ -13,72 +19,22 @@ from sealcluster.cli.session import holder_identity
 from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
 from sealcluster.cli.state.records import Records
-from sealcluster.core.errors import SealError, StateConflict, TransientError
+from sealcluster.core.errors import SealError
 from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.sides import Side, with_document, with_spec_of
 from sealcluster.core.state import TAKEOVERS
-from sealcluster.kube.client import KubeClient
-from sealcluster.kube.errors import NotFound
-from sealcluster.kube.management import KubeManagement
-from sealcluster.kube.pivot import put_text
-from sealcluster.kube.resources import SEALCLUSTERS
-
-ATTEMPTS = 5
-"""The operator may write an object between our reading and our writing."""
+from sealcluster.engine import Report
+from sealcluster.engine.connections import ssh_secrets
+from sealcluster.kube.own_records import OwnRecords, unless_down
+from sealcluster.rules import handover as rules
+from sealcluster.rules.newer_side import Comparison, local_side
+from sealcluster.rules.self_management import operator_entry
 
 
-def hand_over(context: Context, records: Records) -> None:
-    """Writes the records and the SealCluster into the cluster itself, or finishes that. The caller holds the lock.
-
-    A handover begins only when the hosts have just confirmed the local records. So these replace whatever the cluster still
-    holds from an earlier handover, or has got back with a snapshot.
-    """
-    destination = Destination("", OPERATOR_NAMESPACE, records.name, inside=True)
-
-    async def work() -> None:
-        async with own_cluster(context, records) as own:
-            cluster, client = own.cluster, await own.connect()
-            if handover.load(records.directory) is None:
-                await _remove_old_records(client, records, cluster)
-            await pivot.transfer(client, records, cluster, destination, dry_run=False)
-            handover.save(records.directory, replace(destination, complete=True))
-
-    with context.spinner(f"handing {records.name} over to its operator"):
-        context.environment.run(work())
-    print_message(f"{records.name} is handed over to the operator inside it: SealCluster {OPERATOR_NAMESPACE}/{records.name}")
-    print_message("note: its SSH keys are now in the cluster, so every cluster-admin is root on its hosts")
-    pivot.warn_of_proxy_command(records.require_applied())
-
-
-async def _remove_old_records(client: KubeClient, records: Records, cluster: SealCluster) -> None:
-    """Removes the SealCluster and the records from the cluster. Those of another cluster with hosts stay, and stop the handover."""
-    there = KubeManagement(client, OPERATOR_NAMESPACE, records.name)
-    (ours, version), (old, _) = await records.management.load_state(), await there.load_state()
-    assert ours is not None  # see `own_cluster`
-    if old is None or (old.cluster_id != ours.cluster_id and old.inventory):
-        return
-    # An operator that has not noticed yet would write its record over one with a lower fencing number.
-    await records.management.save_state(replace(ours, fence=max(ours.fence, old.fence) + TAKEOVERS), version)
-    await _remove_object(client, records.name)
-    for (kind, name), (data, _) in pivot.texts_for_operator(records, cluster, {}).items():
-        await put_text(client, OPERATOR_NAMESPACE, kind, name, data)
-    await there.purge()
-
-
-async def _remove_object(client: KubeClient, name: str) -> None:
-    """Deletes the SealCluster, without an operator's help and without any effect on hosts."""
-    metadata = {"annotations": {TAKEN_BACK_ANNOTATION: holder_identity()}, "finalizers": None}
-    for _ in range(ATTEMPTS):
-        try:
-            await client.patch(
-                SEALCLUSTERS, name, {"metadata": metadata, "spec": {"deletionPolicy": DeletionPolicy.RETAIN}}, OPERATOR_NAMESPACE
-            )
-        except NotFound:
-            return
-        await client.delete(SEALCLUSTERS, name, OPERATOR_NAMESPACE)
-    raise TransientError(
-        f"replacing SealCluster {OPERATOR_NAMESPACE}/{name}: something creates it again",
-        remedy=f"stop Argo CD or Flux from syncing it for a moment, then run `sealcluster retry {name}`",
-    )
+class _CaughtUp(NamedTuple):
+    cluster: SealCluster
+    has_changed: bool = False
+    has_api: bool = False
 
 
 def take_back(context: Context, records: Records) -> None:
@@ -86,35 +42,139 @@ def take_back(context: Context, records: Records) -> None:
 
     async def work() -> None:
         async with own_cluster(context, records) as own:
-            try:
-                await _stop_operator(own, await own.connect())
-            except SealError as error:
-                print_message(f"note: {error.message}; using the newest copy of the records, which the hosts will confirm")
-                await own.read_hosts()
-                own.state = replace(own.state, from_backup=True)
-            own.state = pivot.superseded(own.state, f"take-back by {holder_identity()}")
-            await own.store()
+            result, _ = await _compare(own, is_copy=handover.load(records.directory) is not None)
+        for message in rules.notes_of_take_back(result):
+            print_message(message)
 
     with context.spinner(f"taking {records.name} back"):
         context.environment.run(work())
     handover.discard(records.directory)
 
 
-async def _stop_operator(own: OwnCluster, client: KubeClient) -> None:
-    """Tells the operator to leave the cluster alone, fences it, and reads the records that it has left."""
-    await own.read(client)
-    await client.patch(
-        SEALCLUSTERS, own.name, {"metadata": {"annotations": {TAKEN_BACK_ANNOTATION: holder_identity()}}}, OPERATOR_NAMESPACE
-    )
-    there = KubeManagement(client, OPERATOR_NAMESPACE, own.name)
-    for attempt in range(1, ATTEMPTS + 1):
-        state, version = await there.load_state()
-        if state is None:
-            break  # the next reading says so
-        try:
-            await there.save_state(replace(state, fence=state.fence + 1, holder=holder_identity()), version)
-            break
-        except StateConflict:
-            if attempt == ATTEMPTS:
-                raise
-    await own.read(client)
+def with_newest(
+    context: Context, records: Records, cluster: SealCluster, run: Callable[[SealCluster], Report]
+) -> tuple[Report, SealCluster]:
+    """Calls `run` with the newest spec and Secrets, and again if it has brought back an API with newer ones. The caller holds the lock."""
+    if cluster.deleting:
+        return run(cluster), cluster
+    try:
+        before = _catch_up(context, records, cluster, None, revive=True)
+        report = run(before.cluster)
+        after = _catch_up(context, records, before.cluster, report, revive=not before.has_api)
+        return run(after.cluster) if after.has_changed else report, after.cluster
+    except (SealError, KeyboardInterrupt):
+        if handover.load_base(records.directory) is not None and operator_entry(cluster.spec) is not None:
+            print_message(*rules.without_manager(records.name, "this command has not finished"))
+        raise
+
+
+def _catch_up(context: Context, records: Records, cluster: SealCluster, report: Report | None, *, revive: bool) -> _CaughtUp:
+    """Compares the sides, before the engine's work or after its `report`. `revive`: also clears the way for an operator that is gone."""
+
+    async def work() -> _CaughtUp:
+        state, pki = (await records.management.load_state())[0], await records.management.load_pki()
+        if pki is None or not rules.may_have_records_inside(state, has_base=handover.load_base(records.directory) is not None):
+            return _CaughtUp(cluster)
+        async with own_cluster(context, records) as own:
+            result, inside = await _compare(own, patient=report is not None and rules.awaits_api(report.view))
+            messages = await inside.bring_operator_back(rules.replicas(own.name, result.spec)) if inside and revive else []
+            for message in messages:
+                print_message(message)
+            if report is not None and operator_entry(result.spec) is None:
+                await _end_self_management(records, result, inside)
+        return _CaughtUp(with_spec_of(cluster, own.cluster), result.has_changed or bool(messages), inside is not None)
+
+    with context.spinner(f"comparing the records of {records.name} with those inside it"):
+        return context.environment.run(work())
+
+
+async def _compare(own: OwnCluster, *, is_copy: bool = False, patient: bool = False) -> tuple[Comparison, OwnRecords | None]:
+    """Stops the operator, and gives the state directory and the API the newest of both. Returns the API's records if it has them now."""
+    records, applied, state, holder = own.records, own.cluster, own.state, holder_identity()
+    ours = local_side(applied, state, own.pki, records.texts())
+
+    async def take() -> OwnRecords:
+        reached = OwnRecords(await own.connect(), own.name, state.cluster_id, holder)
+        await own.read_hosts()
+        await reached.take([*applied.spec.referenced_objects(), *own.cluster.spec.referenced_objects()])
+        return reached
+
+    inside, trouble = await unless_down(take, patient=patient)
+    result = Comparison(own.name, None if is_copy else handover.load_base(records.directory), ours, is_copy=is_copy)
+    on_hosts = Side() if own.state is state else Side(None, own.state, own.pki)
+    result.compare(on_hosts, inside.found if inside else None, f"take-back by {holder}")
+    for message in result.messages(handover.set_aside(records.directory, result.set_aside)):
+        print_message(message)
+    for (kind, name), data in result.local_changes(records.texts()).items():
+        await (records.management.put(kind, name, data) if data else records.management.remove(kind, name))
+    own.cluster, own.state, own.pki = with_document(applied, result.document), result.state, result.pki
+    if result.has_changed or is_copy:
+        await own.store()
+    handover.save_base(records.directory, result.base)
+    if inside is not None:
+        if result.has_other_records and inside.kubeconfig:
+            await records.management.save_kubeconfig(inside.kubeconfig)
+        shared, trouble = await unless_down(partial(inside.share, result.document, result.referenced))
+        if shared is not None:
+            handover.save_base(records.directory, result.record_shared(*shared))
+    result.trouble = trouble
+    return result, None if trouble else inside
+
+
+async def _end_self_management(records: Records, result: Comparison, inside: OwnRecords | None) -> None:
+    """Takes the records and the SSH credentials out of the cluster, or says that they are still there."""
+    if inside is None:
+        text = f"warning: the SSH credentials of {records.name} are still in the cluster: {result.trouble}"
+        print_message(text, f"run `sealcluster retry {records.name}` once its API works")
+        return
+    await inside.remove()
+    deleted, staying = await inside.remove_secrets({f"{records.name}-ssh", *ssh_secrets(result.spec, result.state)})
+    handover.save_base(records.directory, None)
+    for message in rules.notes_of_end(records.name, deleted, staying, [*inside.found.texts]):
+        print_message(message)
+
+
+def may_hand_over(context: Context, records: Records, report: Report) -> bool:
+    """Returns True if the operator inside can have the cluster. Otherwise says why, and that nobody looks after it."""
+
+    async def operator_starts() -> bool:
+        async with own_cluster(context, records) as own:
+            return await OwnRecords(await own.connect(), own.name, own.state.cluster_id, holder_identity()).operator_starts()
+
+    why = rules.obstacle(report.view, report.plans, is_new=records.before_run(records.require_applied()) == {})
+    if why == rules.NOT_RUNNING:
+        with context.spinner(f"waiting for the operator inside {records.name}"):
+            why = "" if context.environment.run(operator_starts()) else why
+    if why:
+        print_message(*rules.without_manager(records.name, why))
+    return not why
+
+
+def hand_over(context: Context, records: Records) -> None:
+    """Writes the records and the SealCluster into the cluster itself, or finishes that. The caller holds the lock.
+
+    A handover begins only when the hosts have just confirmed the local records. So these replace those that the cluster still
+    holds from an earlier handover, or has got back with a snapshot.
+    """
+    destination = Destination("", OPERATOR_NAMESPACE, records.name, inside=True)
+
+    async def work() -> None:
+        async with own_cluster(context, records) as own:
+            if handover.load(records.directory) is None:
+                result, inside = await _compare(own)
+                rules.refuse_handover(own.name, result)
+                assert inside is not None
+                # An operator that has not noticed yet would write its record over one with a lower fencing number.
+                fence = max(own.state.fence, inside.found.state.fence if inside.found.state else 0) + TAKEOVERS
+                await records.management.save_state(replace(result.state, fence=fence), (await records.management.load_state())[1])
+                await inside.remove()
+            await pivot.transfer(await own.connect(), records, records.require_applied(), destination, dry_run=False)
+            handover.save(records.directory, replace(destination, complete=True))
+            handover.save_base(records.directory, None)
+            records.settle()
+
+    with context.spinner(f"handing {records.name} over to its operator"):
+        context.environment.run(work())
+    print_message(f"{records.name} is handed over to the operator inside it: SealCluster {OPERATOR_NAMESPACE}/{records.name}")
+    print_message("note: its SSH keys are now in the cluster, so every cluster-admin is root on its hosts")
+    pivot.warn_of_proxy_command(records.require_applied())

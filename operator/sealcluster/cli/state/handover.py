@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import json
+import secrets
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Any
 
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TerminalError
+from sealcluster.rules.newer_side import Base
 from sealcluster.rules.self_management import command_line_remedy
 
 FILE = "handed-over.json"
+BASE = "taken-back.json"
+"""Exists while the command line manages a cluster that has, or may have, records inside it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +53,28 @@ def load(directory: Path) -> Destination | None:
     """Returns the record; None if the cluster was not handed over."""
     data = private_files.read(directory / FILE)
     return None if data is None else Destination(**json.loads(data))
+
+
+def save_base(directory: Path, base: Base | None) -> None:
+    """Writes what the cluster held at the last comparison. None: there is nothing to compare any more."""
+    if base is None:
+        (directory / BASE).unlink(missing_ok=True)
+    else:
+        private_files.write(directory / BASE, json.dumps(asdict(base)).encode())
+
+
+def load_base(directory: Path) -> Base | None:
+    """Returns what `save_base` has written."""
+    data = private_files.read(directory / BASE)
+    return None if data is None else Base(**json.loads(data))
+
+
+def set_aside(directory: Path, contents: Mapping[str, Mapping[str, Any]]) -> str:
+    """Writes each content to a file of its name in a new folder, and returns that."""
+    folder = directory / "set-aside" / secrets.token_hex(3)
+    for name, content in contents.items():
+        private_files.write(folder / f"{name}.json", json.dumps(content, indent=1).encode())
+    return str(folder)
 
 
 def is_inside(directory: Path) -> bool:

@@ -131,6 +131,10 @@ class LocalManagement:
         """Stores a Secret or ConfigMap. Replaces all keys of an existing one."""
         await self._thread(private_files.write, self._user_file(kind, name), json.dumps(dict(data)).encode())
 
+    async def remove(self, kind: str, name: str) -> None:
+        """Deletes a Secret or ConfigMap, if it exists."""
+        await self._thread(self._user_file(kind, name).unlink, missing_ok=True)
+
     async def _thread(self, work: Callable[P, T], *args: P.args, **named: P.kwargs) -> T:
         try:
             return await asyncio.to_thread(work, *args, **named)

@@ -9,6 +9,7 @@ The files beside those of `LocalManagement`::
         preflight.json   the last preflight report, for `sealcluster ui`
         before-run.json  the spec to which an unfinished `run` has added (`corrections`)
         edit-N.yaml      what was typed in `edit` on generation N, until it is applied
+        set-aside/       content that a comparison with a self-managed cluster did not use (`rules.newer_side`)
         busy             lock of the command that changes this cluster (`cluster_lock`)
 """
 
@@ -166,6 +167,11 @@ class Records:
         folder = "configmaps" if kind == "ConfigMap" else "secrets"
         data = private_files.read(self.directory / folder / f"{private_files.checked_name(name)}.json")
         return None if data is None else dict(json.loads(data))
+
+    def texts(self) -> dict[tuple[str, str], dict[str, str]]:
+        """Returns all stored Secrets and ConfigMaps, by kind and name."""
+        places = [(kind, file.stem) for kind in ("Secret", "ConfigMap") for file in self.directory.glob(f"{kind.lower()}s/[!.]*.json")]
+        return {place: self.data(*place) or {} for place in places}
 
     def forget_applied(self) -> None:
         """Deletes the SealCluster and its status. The state record and the certificate authorities stay."""

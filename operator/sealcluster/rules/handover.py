@@ -1,0 +1,160 @@
+"""Decides whether the operator inside a cluster can have it, and tells people who manages it. Pure.
+
+The handover needs a working operator, but neither healthy applications nor healthy workers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from sealcluster.api import AddOnState, SealCluster, SealClusterSpec
+from sealcluster.api.built_in import OPERATOR, own_version
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.objects import short_list
+from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.plan import PhasePlan
+from sealcluster.core.sides import AGENT, IDENTITY
+from sealcluster.core.state import StateRecord
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.add_ons.state import Need, current_facts, judge_add_on
+from sealcluster.rules.etcd.restore import ETCD_RESTORE
+from sealcluster.rules.generations import witnesses
+from sealcluster.rules.names import MOVE_HOSTS
+from sealcluster.rules.newer_side import Comparison
+from sealcluster.rules.self_management import is_newer, operator_entry, operator_values, value_at
+
+NOT_RUNNING = "its operator does not run"
+
+
+def obstacle(view: ClusterView, plans: Mapping[str, PhasePlan], *, is_new: bool) -> str:
+    """Return why the cluster cannot be handed over; empty if it can.
+
+    `is_new`: its first `run` is unfinished. Only the command line can then correct that command.
+    """
+    if not view.initialized or (is_new and not all(map(view.joined, view.desired))):
+        return "it is not built yet"
+    if not view.cluster.reachable:
+        return "no API server answers"
+    if view.hold is not None or view.state.from_backup:
+        return "the hosts have not confirmed these records"
+    if view.state.restore.running or _is_unfinished(plans.get(ETCD_RESTORE)):
+        return "only the command line can finish its restore"
+    if _is_unfinished(plans.get(MOVE_HOSTS)):
+        return "only the command line can finish moving its hosts"
+    if not replicas(view.name, view.spec):
+        return "the operator's values have replicas: 0"
+    return _fault_of_operator(view, plans)
+
+
+def can_leave_to_operator(view: ClusterView, plans: Mapping[str, PhasePlan]) -> bool:
+    """Return True if a command need not wait for the cluster's health. A replica may be on the very host that is down."""
+    return operator_entry(view.spec) is not None and obstacle(view, plans, is_new=False) in ("", NOT_RUNNING)
+
+
+def _is_unfinished(plan: PhasePlan | None) -> bool:
+    return plan is not None and bool(plan.problems or any(not action.housekeeping for action in plan.actions))
+
+
+def _fault_of_operator(view: ClusterView, plans: Mapping[str, PhasePlan]) -> str:
+    image = next((image for image in view.applications if image.name == OPERATOR), None)
+    is_refused = any(problem.subject == OPERATOR and problem.phase for plan in plans.values() for problem in plan.problems)
+    if image is None or is_refused or OPERATOR not in view.state.guests:
+        return "its operator is not installed"
+    verdict, facts = judge_add_on(view, image), current_facts(view, OPERATOR)
+    if verdict.need is not Need.NOTHING or (facts is not None and facts.gone):
+        return f"its operator is not installed as the spec asks: {verdict.text}"
+    is_working = verdict.state is AddOnState.READY or (facts is not None and not facts.unready)
+    return "" if is_working else NOT_RUNNING
+
+
+def replicas(name: str, spec: SealClusterSpec) -> int:
+    """Return the number of replicas that the spec wants of the operator inside the cluster."""
+    entry = operator_entry(spec)
+    return 0 if entry is None else int(value_at(operator_values(name, spec, entry.values or {}), "operator", "replicas") or 0)
+
+
+def may_have_records_inside(state: StateRecord | None, *, has_base: bool) -> bool:
+    """Return True for a running cluster that was taken back, or whose accepted spec asks for an operator inside it."""
+    if state is None or not state.init.initialized:
+        return False
+    entries = (entry for entry in state.accepted.get("images", ()) if entry.get("name") == OPERATOR)
+    return has_base or any(value_at(entry.get("values") or {}, "selfManaged", "enabled") is True for entry in entries)
+
+
+def awaits_api(view: ClusterView) -> bool:
+    """Return True if the engine has stopped for a text that only the API has, and its repairs may be bringing that back."""
+    lacks_text = any(problem.reason is Reason.SECRET_MISSING for problem in view.problems)
+    has_most_hosts = len(witnesses(view)) * 2 > len(view.joined_control_plane)
+    return lacks_text and has_most_hosts and view.hold is None
+
+
+def refuse_pivot(cluster: SealCluster, state: StateRecord | None, manifest: str) -> None:
+    """Raise TerminalError if no operator outside the cluster can go on with these records. `manifest` is the path of its file."""
+    if state is None:
+        why, remedy = (
+            "no host was changed yet, so there is nothing to hand over",
+            f"apply its manifest to the management cluster: {manifest}",
+        )
+    elif state.rebuild:
+        why, remedy = "its control plane is not built again yet", f"finish that: sealcluster retry {cluster.name}"
+    elif cluster.deleting:
+        why, remedy = "it is being deleted", f"finish the deletion: sealcluster delete {cluster.name} --reset"
+    else:
+        return
+    raise TerminalError(f"handing over {cluster.name}: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
+
+
+def warnings_of_login(cluster: str, name: str, data: Mapping[str, str]) -> Iterator[str]:
+    """Yield which keys of this Secret an operator does not get. Raises TerminalError if it gets none."""
+    if IDENTITY in data and data.get("ssh-privatekey"):
+        yield (
+            f"warning: the operator gets the first key in Secret {name} and the certificate beside it, but no other or renewed ones; "
+            "if the hosts need another one, put it into the operator's Secret"
+        )
+    if AGENT in data:
+        remedy = f"run `sealcluster retry {cluster} --key FILE` with a key that the hosts accept"
+        if not (data.get("ssh-privatekey") or data.get("password")):
+            text = f"handing over {cluster}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
+            raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
+        yield f"warning: the operator gets the key in Secret {name}, but none of ssh-agent; if the hosts need one, first {remedy}"
+
+
+def refuse_handover(name: str, last: Comparison) -> None:
+    """Raise an error if the last comparison shows that a handover would lose something."""
+    if last.trouble or last.has_other_records:
+        why = last.trouble or "another manager has just had it"
+        raise TransientError(f"handing over {name}: {why}", remedy=f"run `sealcluster retry {name}`")
+    if last.not_taken_by_api:
+        raise TerminalError(
+            f"handing over {name}: the CRD of its operator does not take {short_list(last.not_taken_by_api)}",
+            reason=Reason.INVALID_SPEC,
+            remedy=f"update the operator: sealcluster run --name {name} --self-managed",
+        )
+
+
+def without_manager(name: str, why: str) -> tuple[str, str]:
+    """Return the warning for a cluster that is to manage itself and does not, and its remedy."""
+    text = f"warning: {name} is not handed over to its operator: {why}; until then, only commands repair it, renew and back it up"
+    return text, f"when the cause is gone, run `sealcluster retry {name}`"
+
+
+def notes_of_take_back(result: Comparison) -> Iterator[str]:
+    """Yield what a take-back could not compare, and a warning for a command line that is older than the operator."""
+    if result.trouble:
+        yield f"note: {result.trouble}; using the newest copy of the records, which the hosts will confirm"
+    entry, own_image = operator_entry(result.spec), f"{OPERATOR}:v{own_version()}"
+    if entry is not None and is_newer(entry.ref, own_image):
+        yield f"warning: the operator is {entry.ref}, and this command line only {own_image}; use the newer version if you can"
+
+
+def notes_of_end(name: str, deleted: Sequence[str], staying: Sequence[str], found: Sequence[tuple[str, str]]) -> Iterator[str]:
+    """Yield what the end of self-management has taken out of the cluster, and what stays. `found` are the texts that were there."""
+    yield f"{name} no longer manages itself; its SealCluster and its records are removed from {OPERATOR_NAMESPACE}"
+    if deleted:
+        yield f"note: its SSH credentials are removed too (Secret {', '.join(deleted)}), but earlier snapshots and backups hold them"
+    if staying:
+        yield f"warning: SSH credentials stay in the cluster, because other SealClusters use them: Secret {', '.join(staying)}"
+    others = [f"{kind} {each}" for kind, each in found if kind != "Secret" or each not in (*deleted, *staying)]
+    if others:
+        yield f"note: from now on, only the state directory's copies count of {', '.join(others)}; you can delete them in the cluster"
