@@ -248,20 +248,21 @@ class OwnRecords:
 async def unless_down(work: Callable[[], Awaitable[T]], *, patient: bool = False) -> tuple[T | None, str]:
     """Return the result of some work with the API, or why it has failed: a broken API must not hold up its own repair.
 
-    `patient`: try again for a while.
+    `patient`: after a transient error, try again for a while.
     """
     outcome: list[tuple[T | None, str]] = []
 
-    async def succeeds() -> bool:
+    async def is_settled() -> bool:
         try:
             outcome.append((await work(), ""))
         except LaterRelease:
             raise
         except SealError as error:
             outcome.append((None, error.message))
-        return not outcome[-1][1]
+            return not isinstance(error, TransientError)
+        return True
 
-    await (_until(succeeds) if patient else succeeds())
+    await (_until(is_settled) if patient else is_settled())
     return outcome[-1]
 
 

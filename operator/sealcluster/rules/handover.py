@@ -83,7 +83,12 @@ def may_have_records_inside(state: StateRecord | None, *, has_base: bool) -> boo
 
 
 def awaits_api(view: ClusterView) -> bool:
-    """Return True if the engine has stopped for a text that only the API has, and its repairs may be bringing that back."""
+    """Return True if the API is worth waiting for.
+
+    It is if the engine has just seen it, or has stopped for a text that only the API has while its repairs take effect.
+    """
+    if view.cluster.reachable:
+        return True
     lacks_text = any(problem.reason is Reason.SECRET_MISSING for problem in view.problems)
     has_most_hosts = len(witnesses(view)) * 2 > len(view.joined_control_plane)
     return lacks_text and has_most_hosts and view.hold is None
