@@ -25,7 +25,7 @@ from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError
 from sealcluster.core.presence import Operator, Presence, absent
-from sealcluster.rules.self_management import replaces_operator
+from sealcluster.rules.self_management import refuse_older_operator, replaces_operator
 from sealcluster.status.builder import status_of
 from sealcluster.status.display import without_operator
 
@@ -111,6 +111,7 @@ class OwnOperator(LocalManager):
         For another version of the operator, the cluster is taken back: only this package can assemble its image.
         """
         if replaces_operator(self.cluster().spec, wanted.spec):
+            refuse_older_operator(self.name, self.cluster().spec, wanted.spec)
             refuse_other_version(wanted.spec)
             with cluster_lock.hold(self.records.directory, command):
                 transfer.take_back(self.context, self.records)
