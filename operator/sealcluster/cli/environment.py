@@ -14,11 +14,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 from urllib.parse import urlsplit
 
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.input.text_files import read_documents, unreadable
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.state.settings import Settings
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.masking import current_mask
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, Management
 from sealcluster.images.mirror import Mirror, secrets_of_settings
@@ -154,11 +153,7 @@ def registry_proxy(insecure_registries: Sequence[str]) -> tuple[str, tuple[str, 
     url = url if "://" in url else f"http://{url}"
     if urlsplit(url).scheme != "http" or not urlsplit(url).hostname:
         # The message leaves out the value, because it may contain a password.
-        raise TerminalError(
-            "reading HTTPS_PROXY: it is not the URL of an HTTP proxy",
-            reason=Reason.INVALID_SPEC,
-            remedy="set it to http://HOST:PORT, or unset it",
-        )
+        raise invalid_spec("reading HTTPS_PROXY: it is not the URL of an HTTP proxy", "set it to http://HOST:PORT, or unset it")
     if "http" not in proxies:
         direct += [urlsplit(f"//{registry}").hostname or registry for registry in insecure_registries]
     return url, tuple(direct)
@@ -197,10 +192,9 @@ def _check_kubeconfig(kubeconfig: Path | None) -> None:
         if path.is_file():
             read_kubeconfig(path)  # the client library reads it without limits
     if kubeconfig is not None and not kubeconfig.is_file():
-        raise TerminalError(f"reading the kubeconfig {kubeconfig}: no such file", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"reading the kubeconfig {kubeconfig}: no such file")
     if kubeconfig is None and not any(path.is_file() for path in default_kubeconfigs()):
-        raise TerminalError(
+        raise invalid_spec(
             f"connecting to the management cluster: there is no kubeconfig {' or '.join(map(str, default_kubeconfigs()))}",
-            reason=Reason.INVALID_SPEC,
-            remedy="pass --kubeconfig FILE or set KUBECONFIG",
+            "pass --kubeconfig FILE or set KUBECONFIG",
         )

@@ -10,7 +10,7 @@ from pathlib import Path
 import typer
 
 from sealcluster.api import Host, SealCluster, SealClusterSpec, parse
-from sealcluster.cli import errors, lost_records
+from sealcluster.cli import errors
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.run_command import MAX_PARALLEL
@@ -23,11 +23,9 @@ from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.input.ssh_keys import ConfiguredKeys, refer_to_keys
 from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.inspect import observe
-from sealcluster.cli.lost_records import refusal
 from sealcluster.cli.options import ClusterOptions, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import converge_annotated, with_generation
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.builtin import is_built_in
 from sealcluster.core.errors import SealError
@@ -39,9 +37,11 @@ from sealcluster.core.plan import PhasePlan
 from sealcluster.core.ports import PKI, FactsQuery, HostPort
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.state import ImageRecord, StateRecord
-from sealcluster.engine import Ports, Report
+from sealcluster.engine import Ports, Report, lost_records
+from sealcluster.engine.lost_records import refusal
 from sealcluster.images.builtin.recipe import revision_up_to, revisions
 from sealcluster.phases.application_images import ApplicationImages
+from sealcluster.read_only import ReadOnlyManagement
 from sealcluster.rules.etcd.restore_checks import lost_quorum_problems
 
 EFFECT = "this state directory manages it from now on, and any other manager stops"

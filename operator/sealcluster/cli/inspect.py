@@ -18,7 +18,6 @@ from sealcluster.cli.options import LoginOptions
 from sealcluster.cli.output import differences, plan_table
 from sealcluster.cli.reconcile import settings_for, with_generation
 from sealcluster.cli.session import desired_of, observe_once
-from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.host_view import HostView
@@ -28,6 +27,7 @@ from sealcluster.core.ports import Management
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.engine.state_store import created_from
+from sealcluster.read_only import ReadOnlyManagement
 from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.rules.adoption.conversion import hosts_to_compare, target, without_rewritten_parts
 from sealcluster.rules.adoption.differences import Difference, Outcome

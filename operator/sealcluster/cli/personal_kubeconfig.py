@@ -10,7 +10,7 @@ from typing import NamedTuple
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.parsers import parse_duration
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.ports import PKI
 from sealcluster.kube.kubeconfig import read_published
 from sealcluster.pki.inspection import read_certificate
@@ -31,16 +31,13 @@ def requested_login(user: str | None, groups: Sequence[str], valid: str | None) 
     """Returns what the options ask for; None for the admin kubeconfig. Raises TerminalError."""
     if user is None:
         if groups or valid is not None:  # the admin kubeconfig must not be handed out by mistake
-            raise TerminalError(
-                "reading the options: --group and --valid need --user", reason=Reason.INVALID_SPEC, remedy="add --user NAME"
-            )
+            raise invalid_spec("reading the options: --group and --valid need --user", "add --user NAME")
         return None
     seconds = parse_duration(DEFAULT_VALIDITY if valid is None else valid, "--valid")
     if not 0 < seconds <= LONGEST_VALIDITY.total_seconds():
-        raise TerminalError(
+        raise invalid_spec(
             f"reading --valid: {valid} is not between 1s and {LONGEST_VALIDITY.days}d",
-            reason=Reason.INVALID_SPEC,
-            remedy="a certificate cannot be revoked: choose a time such as 8h, and use OIDC for lasting access",
+            "a certificate cannot be revoked: choose a time such as 8h, and use OIDC for lasting access",
         )
     names = [name.strip() for text in groups for name in text.split(",")]
     return Login(Person(user, names), timedelta(seconds=seconds))

@@ -9,7 +9,7 @@ from typing import NoReturn
 import typer
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
-from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.api.conditions import ConditionType
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
@@ -17,7 +17,6 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
-from sealcluster.cli.lost_records import former_cluster
 from sealcluster.cli.options import Format, RegistryOptions, WaitOptions
 from sealcluster.cli.output.report_changes import last_output
 from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
@@ -26,11 +25,12 @@ from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.errors import TransientError, invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
+from sealcluster.engine.lost_records import former_cluster
 from sealcluster.engine.state_store import created_from
 from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.host_removal import what_is_left
@@ -197,10 +197,8 @@ def validate_request(context: Context, records: Records, before: SealCluster | N
 
 def _refuse_deleting(cluster: SealCluster) -> None:
     if cluster.deleting:
-        raise TerminalError(
-            f"changing {cluster.name}: it is being deleted",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"finish the deletion first: sealcluster delete {cluster.name} --reset --yes",
+        raise invalid_spec(
+            f"changing {cluster.name}: it is being deleted", f"finish the deletion first: sealcluster delete {cluster.name} --reset --yes"
         )
 
 

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import SealCluster
-from sealcluster.api.conditions import Reason
 from sealcluster.backup.archive import Opened
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.environment import selected_namespace
@@ -20,7 +19,7 @@ from sealcluster.cli.output.columns import columns
 from sealcluster.cli.state import cluster_lock, lost_control_plane, private_files
 from sealcluster.cli.state.records import Records
 from sealcluster.core.backup_content import SNAPSHOT
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.ports import Records as BackupRecords
 from sealcluster.kube.pivot import Handover, Parcel
 from sealcluster.rules.running_spec import as_in_snapshot
@@ -102,10 +101,9 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
 
 
 def _exists(records: Records, what: str) -> TerminalError:
-    return TerminalError(
+    return invalid_spec(
         f"recovering {records.name}: {records.directory} {what}",
-        reason=Reason.INVALID_SPEC,
-        remedy="use another state directory (--state), or move this one away if its content is damaged",
+        "use another state directory (--state), or move this one away if its content is damaged",
     )
 
 

@@ -9,17 +9,16 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster, validate_change
-from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
-from sealcluster.cli.lost_records import former_cluster
-from sealcluster.cli.state.readonly import NoImages
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.errors import TransientError, invalid_spec
 from sealcluster.engine import Desired, Engine, Ports, Report
+from sealcluster.engine.lost_records import former_cluster
 from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
+from sealcluster.read_only import NoImages
 from sealcluster.rules.handover import can_leave_to_operator
 from sealcluster.rules.host_removal import ineffective_acknowledgement
 
@@ -59,9 +58,7 @@ def refuse_ineffective(name: str, machine: str, recorded: str, *, stays: bool) -
     """Raises TerminalError if `--acknowledge-lost` would have no effect for this host."""
     ineffective = ineffective_acknowledgement(name, machine, recorded, stays=stays)
     if ineffective is not None:
-        raise TerminalError(
-            f"reading --acknowledge-lost {name}={machine}: {ineffective[0]}", reason=Reason.INVALID_SPEC, remedy=ineffective[1]
-        )
+        raise invalid_spec(f"reading --acknowledge-lost {name}={machine}: {ineffective[0]}", ineffective[1])
 
 
 def holder_identity() -> str:

@@ -2,11 +2,11 @@
 
 import pytest
 
-from sealcluster.cli.state.readonly import NoImages, ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import StateConflict, TerminalError, TransientError
 from sealcluster.core.ports import PKI, PullAuth
 from sealcluster.core.state import StateRecord
+from sealcluster.read_only import NoImages, ReadOnlyManagement
 
 
 async def test_writes_stay_in_memory_or_are_refused(tmp_path):

@@ -20,10 +20,10 @@ from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, LoginOptions, OutputOptions
 from sealcluster.cli.output import differences, preflight_table
-from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.core.inspection import ForeignNode, HostInspection, Runtime
+from sealcluster.read_only import ReadOnlyManagement
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
 

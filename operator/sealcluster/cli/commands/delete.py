@@ -7,7 +7,6 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import DeletionPolicy, SealCluster
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
@@ -16,7 +15,7 @@ from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 
 
@@ -45,11 +44,7 @@ def delete(
     manager.require_control("deleting", f"sealcluster delete {records.name} {'--retain' if reset is False else '--reset'}")
     policy = {None: applied.spec.deletion_policy, True: DeletionPolicy.RESET, False: DeletionPolicy.RETAIN}[reset]
     if policy is DeletionPolicy.RETAIN and applied.deleting:
-        raise TerminalError(
-            f"deleting {records.name}: its hosts are already being cleaned",
-            reason=Reason.INVALID_SPEC,
-            remedy="finish the deletion with --reset",
-        )
+        raise invalid_spec(f"deleting {records.name}: its hosts are already being cleaned", "finish the deletion with --reset")
     state = manager.state() if policy is DeletionPolicy.RESET else None
     if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
         refusal = reset_refused_problem() if state.converted else undo_refused_problem()

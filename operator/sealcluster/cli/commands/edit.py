@@ -25,7 +25,7 @@ from sealcluster.cli.reconcile import generation, validate_request
 from sealcluster.cli.session import acknowledge, annotated
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import Records, to_manifest, to_yaml
-from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 
 _HEADER = "# Save and close to see the plan; nothing is changed before you agree. To discard your edits, empty the file.\n"
 
@@ -97,9 +97,9 @@ def _run_editor(file: Path) -> None:
         code = subprocess.run([*shlex.split(editor), str(file)], check=False).returncode  # nosec B603  # the user's own editor
     except (OSError, ValueError) as error:
         remedy = "set VISUAL or EDITOR to an editor, such as nano or 'code --wait'"
-        raise TerminalError(f"starting the editor {editor}: {error}", reason=Reason.INVALID_SPEC, remedy=remedy) from error
+        raise invalid_spec(f"starting the editor {editor}: {error}", remedy) from error
     if code != 0:
-        raise TerminalError(f"editing: {editor} ended with exit code {code}", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"editing: {editor} ended with exit code {code}")
 
 
 def _read(context: Context, records: Records, applied: SealCluster, file: Path) -> Request:
@@ -135,4 +135,4 @@ def _answer(question: str) -> str:
 
 def _declined(applied: SealCluster) -> TerminalError:
     remedy = f"to go on with your edits, run `sealcluster edit {applied.name}`"
-    return TerminalError(f"changing {applied.name}: nothing was applied", reason=Reason.INVALID_SPEC, remedy=remedy)
+    return invalid_spec(f"changing {applied.name}: nothing was applied", remedy)

@@ -7,7 +7,6 @@ from typing import Annotated
 
 import typer
 
-from sealcluster.api import Reason
 from sealcluster.api.roles import ROLE_NAMES
 from sealcluster.cli import errors
 from sealcluster.cli.context import make_context
@@ -18,7 +17,7 @@ from sealcluster.cli.input.parsers import parse_duration
 from sealcluster.cli.managers.choice import manager_of, recorded_manager
 from sealcluster.cli.options import ClusterOption, CommonOptions, ManagementOptions
 from sealcluster.cli.state.settings import Settings
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import Management
 
 
@@ -56,10 +55,9 @@ def exec_(
     applied = manager.cluster()
     selectors = {*ROLE_NAMES, *(word for host in applied.spec.hosts for word in (host.name, host.address))}
     if any(text.endswith(",") for text in (*(hosts or ()), *(roles or ()))) and words[0].split(",")[0] in selectors:
-        raise TerminalError(
+        raise invalid_spec(
             f"reading the arguments: {words[0]!r} stands where the command is expected",
-            reason=Reason.INVALID_SPEC,
-            remedy="separate hosts and roles by commas, without spaces",
+            "separate hosts and roles by commas, without spaces",
         )
     selected = select_hosts(applied, hosts=",".join(hosts or ()), roles=",".join(roles or ()))
     text = words[0] if len(words) == 1 else shlex.join(words)

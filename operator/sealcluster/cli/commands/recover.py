@@ -8,14 +8,13 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import parse
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.manifests import usable
-from sealcluster.cli.lost_records import refusal
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
+from sealcluster.engine.lost_records import refusal
 from sealcluster.status.conditions import moment, timestamp
 
 
@@ -106,10 +105,9 @@ def _from_backup(
     from sealcluster.cli import recovery  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     if rebuild and management.given:
-        raise TerminalError(
+        raise invalid_spec(
             "building a control plane again: only the command line can do that",
-            reason=Reason.INVALID_SPEC,
-            remedy="leave out the options of the management cluster; once the cluster runs, hand it over with `sealcluster pivot`",
+            "leave out the options of the management cluster; once the cluster runs, hand it over with `sealcluster pivot`",
         )
     identities = read_identities(identity)
     signers = read_public_keys(signed_by) if signed_by is not None else []
@@ -126,10 +124,9 @@ def _from_backup(
         # Not validated: its cluster runs, and this release may refuse what an earlier one accepted.
         cluster, manifest = usable(parse(recovery.manifest_of(found.records, rebuild=rebuild))), found.manifest
         if rebuild and not cluster.spec.images:
-            raise TerminalError(
+            raise invalid_spec(
                 "building a control plane again: an adopted cluster has no images to build it from",
-                reason=Reason.INVALID_SPEC,
-                remedy="decrypt the backup with age, and restore its keys and its snapshot with kubeadm and etcdutl",
+                "decrypt the backup with age, and restore its keys and its snapshot with kubeadm and etcdutl",
             )
         taken, hosts = timestamp(moment(manifest.time)), len(cluster.spec.hosts)
         print_message(

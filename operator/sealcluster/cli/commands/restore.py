@@ -14,7 +14,7 @@ from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.managers.base import Look, Manager, Wish
 from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.rules.etcd.restore import OWN_DATA, can_abort, parse_request
@@ -44,11 +44,7 @@ def restore(
     """
     context = make_context(ctx, common)
     if abort == (snapshot is not None):
-        raise TerminalError(
-            "restoring etcd: pass either --snapshot or --abort",
-            reason=Reason.INVALID_SPEC,
-            remedy="`sealcluster snapshots` lists the values for --snapshot",
-        )
+        raise invalid_spec("restoring etcd: pass either --snapshot or --abort", "`sealcluster snapshots` lists the values for --snapshot")
     manager = manager_of(context, management, cluster)
     manager.cluster()
     manager.require_control(
@@ -60,9 +56,7 @@ def restore(
         return
     effect, lost = _effect(manager.name, look.status, snapshot), _lost_in_spec(look.report.view, wait) if look.report else []
     if parse_request(snapshot)[0] in lost:
-        raise TerminalError(
-            f"restoring {manager.name}: {snapshot} is on a host that is lost", reason=Reason.INVALID_SPEC, remedy="name one that answers"
-        )
+        raise invalid_spec(f"restoring {manager.name}: {snapshot} is on a host that is lost", "name one that answers")
     if lost:
         effect = f"{effect}; {', '.join(lost)} will be removed from the cluster, and must be reinstalled before any further use"
     confirm("restore", manager.name, effect, yes=yes)
@@ -78,10 +72,9 @@ def _lost_in_spec(view: ClusterView, wait: WaitOptions) -> list[str]:
     """Returns the hosts of the spec that are acknowledged as lost. Raises TerminalError if one of them answers."""
     named = [host for host in view.desired if host.name in wait.lost_hosts]
     if back := [host.name for host in named if not out_of_reach(host)]:
-        raise TerminalError(
+        raise invalid_spec(
             f"reading --acknowledge-lost: {', '.join(back)} can be reached, and etcd may need no restore",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"see `sealcluster status {view.name}`, and name only hosts that are lost",
+            f"see `sealcluster status {view.name}`, and name only hosts that are lost",
         )
     return [host.name for host in named]
 
@@ -108,8 +101,7 @@ def _effect(name: str, status: SealClusterStatus, snapshot: str) -> str:
     for known in status.snapshots or ():
         if known.name == snapshot:
             return f"everything that was written to its API since {known.time} is lost, and the API does not answer for some minutes"
-    raise TerminalError(
+    raise invalid_spec(
         f"restoring {name}: there is no snapshot {snapshot}",
-        reason=Reason.INVALID_SPEC,
-        remedy=f"list them with `sealcluster snapshots {name}`; without any, name the data of a control-plane host: HOST/{OWN_DATA}",
+        f"list them with `sealcluster snapshots {name}`; without any, name the data of a control-plane host: HOST/{OWN_DATA}",
     )

@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import ConditionType, SealClusterStatus
-from sealcluster.api.conditions import Reason
 from sealcluster.cli import errors
 from sealcluster.cli.commands.list import AllNamespaces, list_clusters
 from sealcluster.cli.context import emit, make_context, show
@@ -19,7 +18,7 @@ from sealcluster.cli.options import ClusterArgument, CommonOptions, ExitCodeOpti
 from sealcluster.cli.output import status_tree
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.state.records import cluster_names
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.status.outcome import is_ready, true_condition
 
 MAX_HOSTS = 30
@@ -44,12 +43,10 @@ def status(
     """
     context = make_context(ctx, common)
     if watch and output.format is not Format.TEXT:
-        raise TerminalError("reading the arguments: --watch prints only text", reason=Reason.INVALID_SPEC, remedy="omit --output")
+        raise invalid_spec("reading the arguments: --watch prints only text", "omit --output")
     if all_namespaces:
         if cluster is not None or watch or exit_code:
-            raise TerminalError(
-                "reading the arguments: -A lists all clusters", reason=Reason.INVALID_SPEC, remedy="omit the name, --watch and --exit-code"
-            )
+            raise invalid_spec("reading the arguments: -A lists all clusters", "omit the name, --watch and --exit-code")
         list_clusters(context, management, output.format, all_namespaces=True)
         return
     is_one_of_several = cluster is None and len(cluster_names(common.root)) > 1 and not uses_management_cluster(context, management, None)

@@ -16,7 +16,6 @@ from typing import Annotated, Any
 import typer
 import yaml
 
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import uses_management_cluster
@@ -25,7 +24,7 @@ from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions
 from sealcluster.cli.output import failure_details, preflight_table
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import cluster_names
-from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.errors import SealError, invalid_spec
 from sealcluster.images import mirror
 from sealcluster.status.conditions import moment
 
@@ -127,7 +126,7 @@ def _write(file: Path, parts: Mapping[str, Any], now: float) -> None:
     try:
         descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     except FileExistsError:
-        raise TerminalError(f"writing {file}: it exists", reason=Reason.INVALID_SPEC, remedy="name another one with --file") from None
+        raise invalid_spec(f"writing {file}: it exists", "name another one with --file") from None
     with os.fdopen(descriptor, "wb") as target:
         target.write(packed.getvalue())
 

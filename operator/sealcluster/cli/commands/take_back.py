@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import typer
 
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import ClusterArgument, CommonOptions
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 
 
 def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgument = None) -> None:
@@ -28,11 +27,7 @@ def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgumen
             print_message(f"the command line already manages {name}")
             return
         if destination is not None and not destination.inside:
-            raise TerminalError(
-                f"taking {name} back: it does not manage itself, but was handed over to {destination}",
-                reason=Reason.INVALID_SPEC,
-                remedy="manage it there",
-            )
+            raise invalid_spec(f"taking {name} back: it does not manage itself, but was handed over to {destination}", "manage it there")
         transfer.take_back(context, records)
     print_message(f"the command line manages {name} again; the next command that leaves its operator working hands it over")
     print_message(f"to see what it needs: sealcluster status {name}; to repair it and hand it over: sealcluster retry {name}")

@@ -14,13 +14,12 @@ from pathlib import Path
 import typer
 
 from sealcluster.api import Host, SealCluster
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.settings import Settings
-from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.errors import SealError, TransientError, invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ports import Management
 from sealcluster.kube.kubeconfig import PublishedKubeconfig, read_published
@@ -103,10 +102,8 @@ async def _listen(proxy: ApiProxy, port: int) -> asyncio.Server:
     try:
         return await asyncio.start_server(proxy.handle, LOOPBACK, port)
     except OSError as error:
-        raise TerminalError(
-            f"listening on {LOOPBACK}:{port}: {os.strerror(error.errno or 0).lower()}",
-            reason=Reason.INVALID_SPEC,
-            remedy="pass another --port, or none to get a free one",
+        raise invalid_spec(
+            f"listening on {LOOPBACK}:{port}: {os.strerror(error.errno or 0).lower()}", "pass another --port, or none to get a free one"
         ) from error
 
 

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from sealcluster.api import Host, Role, SealCluster
-from sealcluster.api.conditions import Reason
 from sealcluster.api.roles import ROLE_NAMES
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.session import desired_of
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import HostTarget, Management
 from sealcluster.core.state import StateRecord
 from sealcluster.engine.connections import FirstHostKeys, target
@@ -20,26 +19,21 @@ def select_hosts(cluster: SealCluster, *, hosts: str = "", roles: str = "") -> t
     names = {word.strip() for word in hosts.split(",") if word.strip()}
     unknown = sorted(name for name in names if not any(name in (h.name, h.address) for h in cluster.spec.hosts))
     if unknown:
-        raise TerminalError(
+        raise invalid_spec(
             f"selecting hosts: {cluster.name} has no host {', '.join(unknown)}",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"use one of {', '.join(h.name for h in cluster.spec.hosts[:20])}",
+            f"use one of {', '.join(h.name for h in cluster.spec.hosts[:20])}",
         )
     wanted_roles = {word.strip() for word in roles.split(",") if word.strip()}
     invalid = sorted(wanted_roles - set(ROLE_NAMES))
     if invalid:
-        raise TerminalError(
-            f"selecting hosts: {', '.join(invalid)} is not a role",
-            reason=Reason.INVALID_SPEC,
-            remedy="use control-plane, worker or registry",
-        )
+        raise invalid_spec(f"selecting hosts: {', '.join(invalid)} is not a role", "use control-plane, worker or registry")
     found = tuple(
         host
         for host in cluster.spec.hosts
         if (not names or {host.name, host.address} & names) and (not wanted_roles or set(map(Role, wanted_roles)) & set(host.roles))
     )
     if not found:
-        raise TerminalError("selecting hosts: no host matches", reason=Reason.INVALID_SPEC, remedy="check --roles and --hosts")
+        raise invalid_spec("selecting hosts: no host matches", "check --roles and --hosts")
     return found
 
 

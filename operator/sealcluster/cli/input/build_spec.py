@@ -11,7 +11,6 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
-from sealcluster.api.conditions import Reason
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
@@ -25,7 +24,7 @@ from sealcluster.cli.input.set_values import set_values
 from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.input.variables import add_variables
 from sealcluster.cli.options import ClusterOptions
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.sides import LOCAL_LOGIN
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 
@@ -119,17 +118,14 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
                     host["forwarded"] = True
                 hosts.append(host)
             elif role not in host["roles"]:
-                raise TerminalError(
+                raise invalid_spec(
                     f"reading {option}: {address} is already host {host['name']} with the role {', '.join(host['roles'])}",
-                    reason=Reason.INVALID_SPEC,
-                    remedy="to change a role, run `sealcluster edit`",
+                    "to change a role, run `sealcluster edit`",
                 )
             _set_access(host, target, ssh)
     if not hosts:
-        raise TerminalError(
-            "reading --masters: a new cluster needs at least one control-plane host",
-            reason=Reason.INVALID_SPEC,
-            remedy="pass its address, such as --masters 10.0.0.11",
+        raise invalid_spec(
+            "reading --masters: a new cluster needs at least one control-plane host", "pass its address, such as --masters 10.0.0.11"
         )
     return hosts
 
@@ -150,13 +146,12 @@ def _refuse_repeated(masters: list[Target], nodes: list[Target], ssh: Document) 
     """Different names may lead to the same address and port."""
     first, second = (Counter((target.address, _port(target.port, ssh)) for target in listed) for listed in (masters, nodes))
     if both := sorted({address for address, _ in first & second}):
-        raise TerminalError(f"reading --masters and --nodes: both contain {', '.join(both)}", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"reading --masters and --nodes: both contain {', '.join(both)}")
     for (address, port), count in (first + second).items():
         if count > 1:
-            raise TerminalError(
+            raise invalid_spec(
                 f"reading {'--masters' if (address, port) in first else '--nodes'}: {count} hosts are at {address}, port {port}",
-                reason=Reason.INVALID_SPEC,
-                remedy="name each host once, and check HostName and Port in ~/.ssh/config",
+                "name each host once, and check HostName and Port in ~/.ssh/config",
             )
 
 

@@ -6,8 +6,7 @@ import sys
 
 import typer
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 
 
 def confirm(verb: str, name: str, effect: str, *, yes: bool) -> None:
@@ -15,9 +14,7 @@ def confirm(verb: str, name: str, effect: str, *, yes: bool) -> None:
     if yes:
         return
     if not sys.stdin.isatty():
-        raise TerminalError(
-            f"confirming to {verb} {name}: there is no terminal to confirm on ({effect})", reason=Reason.INVALID_SPEC, remedy="pass --yes"
-        )
+        raise invalid_spec(f"confirming to {verb} {name}: there is no terminal to confirm on ({effect})", "pass --yes")
     question = f"{verb.capitalize()} {name}: {effect}. Type the cluster's name to confirm"
     if typer.prompt(question, err=True, default="", show_default=False) != name:
-        raise TerminalError(f"confirming to {verb} {name}: not confirmed", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"confirming to {verb} {name}: not confirmed")

@@ -11,13 +11,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from sealcluster.api import Role, SealCluster
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.cli.state.records import Records, cluster_names, to_manifest
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.state import StateRecord
 
 Document = dict[str, Any]
@@ -125,4 +124,4 @@ def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: boo
         others = ", ".join(name for name in cluster_names(records.root) if name != records.name)
         cause = f"there is no cluster {records.name}, and a new one needs an IMAGE"
         remedy = f"to add hosts to {others}, pass --name" if others else "name one, such as kubernetes:vX.Y.Z"
-    raise TerminalError(f"reading the arguments: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    raise invalid_spec(f"reading the arguments: {cause}", remedy)

@@ -3,8 +3,7 @@
 import re
 from pathlib import Path
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 
 _FILE_SUFFIXES = (".tar", ".tar.gz", ".tgz", ".gz")
 _ARCHIVES = ("oci-archive", "docker-archive")
@@ -13,7 +12,7 @@ _ARCHIVES = ("oci-archive", "docker-archive")
 def image_reference(text: str, transport: str = "oci-archive") -> str:
     """Returns an image reference. A file becomes an archive reference with an absolute path, so that later commands find it."""
     if transport not in _ARCHIVES:
-        raise TerminalError(f"reading --transport: {transport!r} must be one of {', '.join(_ARCHIVES)}", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"reading --transport: {transport!r} must be one of {', '.join(_ARCHIVES)}")
     kind, colon, rest = text.partition(":")
     if colon and kind in _ARCHIVES:
         path, colon, tag = rest.partition(":")
@@ -21,11 +20,7 @@ def image_reference(text: str, transport: str = "oci-archive") -> str:
     if text.endswith(_FILE_SUFFIXES) and Path(text).is_file():
         return f"{transport}:{Path(text).absolute()}"
     if text.endswith(_FILE_SUFFIXES) and not colon:  # a mistyped file name must not be taken for a repository on Docker Hub
-        raise TerminalError(
-            f"opening {text}: there is no such file",
-            reason=Reason.INVALID_SPEC,
-            remedy="check the path; for an image in a registry, add its tag",
-        )
+        raise invalid_spec(f"opening {text}: there is no such file", "check the path; for an image in a registry, add its tag")
     return text
 
 

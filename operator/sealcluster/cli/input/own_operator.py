@@ -10,11 +10,10 @@ from urllib.parse import urlsplit
 
 from sealcluster.api import SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
-from sealcluster.api.conditions import Reason
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.text_files import read
 from sealcluster.cli.state.settings import Settings
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.images.mirror import NONE, VARIABLE, Mirror, split
 from sealcluster.render.manifests import merged
 from sealcluster.rules.self_management import is_newer, operator_entry, value_at
@@ -45,10 +44,9 @@ def refuse_other_version(spec: SealClusterSpec) -> None:
     """Raises TerminalError if the cluster's operator is to be of a version that this package cannot assemble."""
     entry = operator_entry(spec)
     if entry is not None and entry.ref != _own_image():
-        raise TerminalError(
+        raise invalid_spec(
             f"updating the operator to {entry.ref}: this command line can only assemble {_own_image()}",
-            reason=Reason.INVALID_SPEC,
-            remedy="run the command with that version of sealcluster",
+            "run the command with that version of sealcluster",
         )
 
 

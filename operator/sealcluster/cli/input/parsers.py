@@ -11,8 +11,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from sealcluster import api
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 
 MAX_RANGE = 2000
 """Addresses in one range."""
@@ -42,9 +41,7 @@ def refuse_strays(images: Sequence[str], address_lists: Sequence[str]) -> None:
         else:
             continue
         shown = f"{text.partition('=')[0]}=…" if "=" in text else text  # a value may be secret
-        raise TerminalError(
-            f"reading the arguments: {shown!r} stands where an image is expected", reason=Reason.INVALID_SPEC, remedy=remedy
-        )
+        raise invalid_spec(f"reading the arguments: {shown!r} stands where an image is expected", remedy)
 
 
 def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tuple[str, int | None]]:
@@ -59,14 +56,13 @@ def parse_addresses(texts: str | Sequence[str] | None, option: str) -> list[tupl
         except ValueError as error:
             why = "" if isinstance(error, ipaddress.AddressValueError) else f" ({error})"  # its text is for programmers
             forms = "use the form 10.0.0.11, 10.0.0.11:2222, 10.0.0.11-10.0.0.15, 10.0.0.8/29 or m1.example.com"
-            raise TerminalError(
+            raise invalid_spec(
                 f"reading {option}: {item!r} is not an IPv4 address, range, network or host name{why}",
-                reason=Reason.INVALID_SPEC,
-                remedy="pass the login name with --user" if "@" in item else forms,
+                "pass the login name with --user" if "@" in item else forms,
             ) from error
     duplicates = sorted({address for (address, _), count in Counter(found).items() if count > 1})
     if duplicates:
-        raise TerminalError(f"reading {option}: {', '.join(duplicates)} is listed twice", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"reading {option}: {', '.join(duplicates)} is listed twice")
     return found
 
 
@@ -98,7 +94,7 @@ def parse_jumps(text: str, source: str) -> list[dict[str, Any]]:
     for item in text.split(","):
         match = _JUMP.fullmatch(item.strip())
         if match is None:
-            raise TerminalError(f"reading {source}: {item!r} does not have the form [user@]host[:port]", reason=Reason.INVALID_SPEC)
+            raise invalid_spec(f"reading {source}: {item!r} does not have the form [user@]host[:port]")
         jump: dict[str, Any] = {"address": match["host"]}
         if match["port"]:
             jump["port"] = int(match["port"])
@@ -119,7 +115,7 @@ def parse_pairs(items: list[str] | None, option: str) -> dict[str, str]:
     for item in items or ():
         name, equals, value = item.partition("=")
         if not equals or not name:
-            raise TerminalError(f"reading {option}: {item!r} does not have the form NAME=VALUE", reason=Reason.INVALID_SPEC)
+            raise invalid_spec(f"reading {option}: {item!r} does not have the form NAME=VALUE")
         pairs[name] = value
     return pairs
 
@@ -129,6 +125,4 @@ def parse_duration(text: str, option: str) -> float:
     try:
         return api.duration(text).total_seconds()
     except ValueError as error:
-        raise TerminalError(
-            f"reading {option}: {text!r} is not a duration", reason=Reason.INVALID_SPEC, remedy="use the form 90s, 30m or 1h30m"
-        ) from error
+        raise invalid_spec(f"reading {option}: {text!r} is not a duration", "use the form 90s, 30m or 1h30m") from error

@@ -6,9 +6,9 @@ import sys
 
 import typer
 
-from sealcluster.api import Reason, SealCluster
+from sealcluster.api import SealCluster
 from sealcluster.cli.errors import print_message
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.state import StateRecord
 
@@ -29,4 +29,4 @@ def confirm_removals(cluster: SealCluster, before: SealCluster | None, state: St
         return
     question = f"Remove {len(leaving)} host{'s' if len(leaving) != 1 else ''}? [y/N]"
     if typer.prompt(question, err=True, default="", show_default=False).strip().lower() not in ("y", "yes"):
-        raise TerminalError(f"changing {cluster.name}: not confirmed", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"changing {cluster.name}: not confirmed")

@@ -6,8 +6,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from sealcluster.api import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.readers import user_text, user_yaml
 
 
@@ -54,4 +53,4 @@ def read_nonempty(path: Path, what: str) -> str:
 def unreadable(path: Path, what: str, cause: str, remedy: str = "") -> TerminalError:
     """Returns the error for a file whose content cannot be used."""
     source = f"{what} from {display_name(path)}" if what else display_name(path)
-    return TerminalError(f"reading {source}: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    return invalid_spec(f"reading {source}: {cause}", remedy)

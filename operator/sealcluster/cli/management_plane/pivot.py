@@ -17,7 +17,7 @@ from sealcluster.cli.output.columns import columns
 from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
 from sealcluster.cli.state.records import Records, to_manifest
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.sides import OF_THIS_COMPUTER, Texts, operator_secret, operator_spec, with_operator_login
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
@@ -60,10 +60,9 @@ async def transfer(
     """Writes what the destination lacks, and returns all objects. The caller records that the handover is complete."""
     before = handover.load(records.directory)
     if before is not None and (before.server, before.namespace) != (destination.server, destination.namespace):
-        raise TerminalError(
+        raise invalid_spec(
             f"handing over {cluster.name} to {destination}: it was handed over to {before}",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"first run `sealcluster take-back {cluster.name}`" if before.inside else "manage it there",
+            f"first run `sealcluster take-back {cluster.name}`" if before.inside else "manage it there",
         )
     state, version = await records.management.load_state()
     assert state is not None  # the callers have checked it
@@ -72,10 +71,9 @@ async def transfer(
     parcel = await _parcel(records, cluster, handed, inside=destination.inside)
     pieces = await objects.look(parcel)  # raises TerminalError before anything is written
     if handed != state and pieces[-1].todo == KEEP:
-        raise TerminalError(
+        raise invalid_spec(
             f"handing over {cluster.name}: {destination} exists, and the records there are not these",
-            reason=Reason.INVALID_SPEC,
-            remedy="manage the cluster there or, if the records here are the right ones, set spec.deletionPolicy: Retain there, "
+            "manage the cluster there or, if the records here are the right ones, set spec.deletionPolicy: Retain there, "
             "delete that SealCluster, and run this command again",
         )
     if dry_run or all(piece.todo == KEEP for piece in pieces):

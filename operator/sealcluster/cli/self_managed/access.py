@@ -17,7 +17,6 @@ from sealcluster.api import (
 )
 from sealcluster.api.built_in import OPERATOR
 from sealcluster.api.conditions import Reason
-from sealcluster.cli import lost_records
 from sealcluster.cli.context import Context
 from sealcluster.cli.environment import Connections
 from sealcluster.cli.errors import print_message
@@ -26,7 +25,6 @@ from sealcluster.cli.managers.operator import Body, RemoteOperator, view_of
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.host_view import HostView
@@ -37,7 +35,7 @@ from sealcluster.core.presence import Presence, absent, unknown
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.sides import OF_THE_OPERATOR, OF_THIS_COMPUTER
 from sealcluster.core.state import StateRecord
-from sealcluster.engine import Report
+from sealcluster.engine import Report, lost_records
 from sealcluster.engine.connections import FirstHostKeys, target
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
@@ -45,6 +43,7 @@ from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pivot import resource_of
 from sealcluster.kube.presence import PresenceReader, by_deployment, lease_of
 from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.read_only import ReadOnlyManagement
 
 log = logging.getLogger("sealcluster.cli")
 

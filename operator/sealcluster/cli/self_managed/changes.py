@@ -15,7 +15,6 @@ from sealcluster.cli.managers.operator import Body, retry_annotation, with_lost
 from sealcluster.cli.options import WaitOptions
 from sealcluster.cli.self_managed.access import own_cluster
 from sealcluster.cli.session import desired_of, holder_identity
-from sealcluster.cli.state.readonly import ReadOnlyManagement
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TransientError
 from sealcluster.core.kept_images import Supplied, supplied_text
@@ -25,6 +24,7 @@ from sealcluster.engine import Engine
 from sealcluster.kube.errors import Conflict
 from sealcluster.kube.pivot import put_text, resource_of
 from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.read_only import ReadOnlyManagement
 from sealcluster.rules.self_management import refused_inside
 
 

@@ -9,10 +9,9 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.state import cluster_lock, private_files
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.rules.newer_side import Base
 from sealcluster.rules.self_management import command_line_remedy
 from sealcluster.status.display import Audience
@@ -94,21 +93,18 @@ def refuse(directory: Path, doing: str, command: str = "the same command") -> No
     if destination is None:
         return
     if destination.inside:
-        raise TerminalError(
+        raise invalid_spec(
             f"{doing} {destination.name}: it manages itself, and its operator cannot do that",
-            reason=Reason.INVALID_SPEC,
-            remedy=command_line_remedy(destination.name, command),
+            command_line_remedy(destination.name, command),
         )
     if destination.complete:
-        raise TerminalError(
+        raise invalid_spec(
             f"{doing} {destination.name}: it was handed over to {destination}",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"change it there: kubectl -n {destination.namespace} edit sealcluster {destination.name}",
+            f"change it there: kubectl -n {destination.namespace} edit sealcluster {destination.name}",
         )
-    raise TerminalError(
+    raise invalid_spec(
         f"{doing} {destination.name}: its handover to {destination} is not finished",
-        reason=Reason.INVALID_SPEC,
-        remedy=f"finish it: sealcluster pivot {destination.name} -n {destination.namespace} "
+        f"finish it: sealcluster pivot {destination.name} -n {destination.namespace} "
         f"(if that SealCluster does not exist, you can delete {directory / FILE} instead)",
     )
 

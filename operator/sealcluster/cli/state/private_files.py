@@ -11,8 +11,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 
 _NAME = re.compile(r"[A-Za-z0-9._-]{1,253}")
 
@@ -20,11 +19,7 @@ _NAME = re.compile(r"[A-Za-z0-9._-]{1,253}")
 def checked_name(name: str) -> str:
     """Returns the name if it is a single path segment, else raises TerminalError. Names come from users and must not leave the folder."""
     if not _NAME.fullmatch(name) or name.startswith("."):
-        raise TerminalError(
-            f"{name!r} is not a valid name",
-            reason=Reason.INVALID_SPEC,
-            remedy="use only letters, digits, '-', '_' and '.', and no '.' at the start",
-        )
+        raise invalid_spec(f"{name!r} is not a valid name", "use only letters, digits, '-', '_' and '.', and no '.' at the start")
     return name
 
 

@@ -32,7 +32,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.cli.state.settings import Settings
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.readers import go_yaml, user_yaml
 
 log = logging.getLogger("sealcluster.cli")
@@ -80,16 +80,14 @@ class Records:
         if found is None:
             names = cluster_names(self.root)
             if self.name in names:  # as after `delete --retain`
-                raise TerminalError(
+                raise invalid_spec(
                     f"reading the manifest of cluster {self.name}: there is none, so the cluster is not managed",
-                    reason=Reason.INVALID_SPEC,
-                    remedy="to manage it again, apply its manifest: sealcluster apply -f FILE",
+                    "to manage it again, apply its manifest: sealcluster apply -f FILE",
                 )
             known = f"use one of {', '.join(names)}, " if names else ""
-            raise TerminalError(
+            raise invalid_spec(
                 f"looking for cluster {self.name}: there are no records in {self.root}",
-                reason=Reason.INVALID_SPEC,
-                remedy=f"{known}pass another directory with --state or, if an operator manages the cluster, its namespace with -n",
+                f"{known}pass another directory with --state or, if an operator manages the cluster, its namespace with -n",
             )
         return found
 
@@ -200,13 +198,10 @@ def choose_cluster(root: Path, name: str | None) -> str:
     if len(names) == 1:
         return names[0]
     if names:
-        raise TerminalError(
-            f"choosing a cluster: there are several in {root}", reason=Reason.INVALID_SPEC, remedy=f"name one of {', '.join(names)}"
-        )
-    raise TerminalError(
+        raise invalid_spec(f"choosing a cluster: there are several in {root}", f"name one of {', '.join(names)}")
+    raise invalid_spec(
         f"choosing a cluster: there are none in {root}",
-        reason=Reason.INVALID_SPEC,
-        remedy="create one with `sealcluster run` or, if an operator manages the cluster, pass its namespace with -n",
+        "create one with `sealcluster run` or, if an operator manages the cluster, pass its namespace with -n",
     )
 
 

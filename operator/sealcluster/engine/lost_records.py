@@ -6,11 +6,10 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from sealcluster.api import SealClusterSpec, made_from
-from sealcluster.api.conditions import Reason
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core import paths
 from sealcluster.core.authorities import rotating
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import HostView
@@ -41,7 +40,7 @@ def former_cluster(view: ClusterView) -> HostView | None:
 
 def refusal(why: str, remedy: str) -> TerminalError:
     """Returns the error with which the recovery ends before anything is written."""
-    return TerminalError(f"recovering the records: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    return invalid_spec(f"recovering the records: {why}", remedy)
 
 
 def is_member(facts: HostFacts) -> bool:
