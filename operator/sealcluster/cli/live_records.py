@@ -79,6 +79,7 @@ class LiveRecords:
         try:
             status = private_files.read(folder / "status.json")
             seen = None if busy or status is None else moment((folder / "status.json").stat().st_mtime)
+            cluster = replace(cluster, presence=handover.missing_operator(folder, Records(self._root, name).last_applied()) or presence)
             return replace(cluster, body={"spec": self._spec(name, stamps[0]), "status": json.loads(status or b"null")}, observed=seen)
         except (TerminalError, ValueError, FileNotFoundError) as error:
             return replace(cluster, note=f"{note} {error}".strip())

@@ -66,7 +66,7 @@ def apply_request(
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
-        _check(context, records, before, request, wait)
+        check_request(context, records, before, request, wait)
         cluster = _store(context, records, before, request)
         if acknowledged:
             cluster = _with_acknowledged_data(context, records, cluster, acknowledged)
@@ -96,16 +96,16 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
     raise typer.Exit(access.remote_operator(context, records).follow({}, wait.timeout_seconds, Format.TEXT))
 
 
-def _check(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> None:
+def check_request(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> None:
+    """Raises an error if the cluster cannot take the request. `before` is the SealCluster that it would replace."""
     if _is_outdated(context, records, before, request):
         raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
     validate_request(context, records, before, request.cluster)
     check_lost_hosts(context, records, request.cluster, wait)
 
 
-def checked_request(context: Context, records: Records, request: Request, wait: WaitOptions, acknowledged: Sequence[str]) -> Request:
-    """Checks a request for the operator inside the cluster, stores its settings, and returns it as that operator needs it."""
-    _check(context, records, records.require_applied(), request, wait)
+def request_for_operator(context: Context, records: Records, request: Request, acknowledged: Sequence[str]) -> Request:
+    """Stores the settings of a request for the operator inside the cluster, and returns it as that operator needs it."""
     records.store_settings(_settings(records, request))
     if acknowledged:
         request = replace(request, cluster=_with_acknowledged_data(context, records, request.cluster, acknowledged))

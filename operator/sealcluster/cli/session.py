@@ -11,6 +11,7 @@ from dataclasses import replace
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster, validate_change
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
+from sealcluster.cli.output.report_changes import waiting_for
 from sealcluster.core.errors import TransientError, invalid_spec
 from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.engine.lost_records import former_cluster
@@ -85,9 +86,9 @@ async def converge(desired: Desired, ports: Ports, listener: Callable[[Report], 
     except TimeoutError:
         if not timeout.expired():
             raise
-        cause = (last[0].assessment.working or last[0].assessment.blocked) if last else None
+        cause = waiting_for(last[0]) if last else ""
         raise TransientError(
-            f"waiting for {desired.name}: not done within {within:.0f} s{f' ({cause.message})' if cause else ''}",
+            f"waiting for {desired.name}: not done within {within:.0f} s{f' ({cause})' if cause else ''}",
             remedy="run the same command again to resume",
         ) from None
 

@@ -13,7 +13,7 @@ from sealcluster.api.status import Condition, ConditionStatus, HostStatus, PlanS
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.presence import Presence
 from sealcluster.status.conditions import moment, parse_time, phase_word, set_conditions
-from sealcluster.status.outcome import is_ready
+from sealcluster.status.outcome import is_ready, true_condition
 
 STOPPED = (HostState.FAILED, HostState.UNREACHABLE, HostState.EXCLUDED)
 """States in which the steps of a host do not run."""
@@ -128,10 +128,9 @@ def without_operator(status: SealClusterStatus, presence: Presence, *, is_observ
     """
     if not presence.is_absent:
         return status
-    values = {
-        ConditionType.STALLED: ConditionValue.true(Reason.NO_OPERATOR, f"{presence.message}; {presence.remedy}"),
-        ConditionType.RECONCILING: ConditionValue.false(),
-    }
+    values = {ConditionType.RECONCILING: ConditionValue.false()}
+    if not (is_observed and true_condition(status, ConditionType.STALLED)):
+        values[ConditionType.STALLED] = ConditionValue.true(Reason.NO_OPERATOR, f"{presence.message}; {presence.remedy}")
     if is_ready(status) or not is_observed:
         values[ConditionType.READY] = ConditionValue.unknown(Reason.NO_OPERATOR, "no operator looks after the cluster")
     # Nobody has recorded when the operator went. The newest time in the status keeps the result the same for the same input.

@@ -10,6 +10,7 @@ import typer
 import yaml
 
 from sealcluster.cli.context import Context
+from sealcluster.cli.input import own_operator
 from sealcluster.cli.live_records import LiveRecords
 from sealcluster.cli.main import app
 from sealcluster.cli.options import CommonOptions
@@ -17,6 +18,7 @@ from sealcluster.controller.manager import Manager
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS
+from simulator.model.images import CNI, ROOTFS
 
 from .own_cluster import OwnCluster, operate
 from .test_pivot import ModelAdapters
@@ -160,7 +162,7 @@ TABLE = [
     ("retry --timeout 30m -o json", works('"phase": "Ready"')),
     ("retry -o json", works('"phase": "Ready"'), NO_EFFECT, works('"phase": "Ready"')),
     ("retry --password-file {folder}/password", READY, NO_EFFECT, READY),
-    ("retry --insecure-registry 10.0.0.5:5000", READY, NO_EFFECT, READY),
+    ("retry --insecure-registry 10.0.0.5:5000", READY, NO_EFFECT, works("hold for this computer")),
     ("retry --acknowledge-lost default-m1=x", refused("reading --acknowledge-lost default-m1=x")),
     ("take-over --yes", refused("no host that answers has newer")),
     ("rotate-encryption-key --timeout 1h", READY),
@@ -174,6 +176,8 @@ TABLE = [
     ("restore --abort", READY, ASKED, refused("take-back default")),
     ("pivot -n elsewhere --dry-run", works("dry run"), refused("there are none"), refused("take-back default")),
     ("take-back", works("already manages"), refused("only a self-managed"), works("manages default again")),
+    ("status --exit-code", works("healthy"), works("healthy"), (3, "the command line has not handed it over")),
+    ("delete --retain --yes --timeout 1m", NO_EFFECT, refused("kubectl delete sealcluster"), NO_EFFECT),
     ("delete --reset --yes", works("is deleted"), refused("kubectl delete sealcluster"), works("is deleted")),
 ]
 MANAGERS = ["command line", "outside", "own"]
@@ -237,7 +241,7 @@ def test_a_dead_operator_is_named_first_and_nobody_waits_for_it(managed, manager
     conditions = {c["type"]: (c["status"], c["reason"]) for c in json.loads(cluster("status -o json").out)["status"]["conditions"]}
     assert (conditions["Ready"], conditions["Stalled"]) == (("Unknown", "NoOperator"), ("True", "NoOperator"))
     listed = cluster("list")
-    assert ("default: no operator holds" in listed.err, listed.out.rstrip().endswith("no operator")) == (True, True)
+    assert ("default: no operator holds" in listed.err, listed.out.split()[-3:]) == (True, ["Stalled", "no", "operator"])
     began = cluster.environment.now()
     done = cluster("retry --timeout 1h")
     assert (done.code, "no operator holds" in done.err, cluster.environment.now() - began < 30) == (3, True, True)
@@ -246,11 +250,41 @@ def test_a_dead_operator_is_named_first_and_nobody_waits_for_it(managed, manager
     assert cluster("status --exit-code").code == 0
 
 
-def test_what_an_outside_operator_has_left_is_marked_as_old(managed):
-    cluster = managed("outside")
+def test_a_refused_update_of_the_operator_leaves_the_cluster_with_it(managed, monkeypatch):
+    cluster = managed("own")
+    monkeypatch.setattr(own_operator, "own_version", lambda: "99.0.0")
+
+    def newer_and_invalid(spec):
+        spec["images"][-1]["ref"] = "sealcluster:v99.0.0"
+        spec["network"]["podSubnet"] = "172.20.0.0/16"
+
+    assert cluster.change(newer_and_invalid, "1h").code == 2
+    assert "it manages itself" in cluster("status").out
+
+
+def test_a_later_releases_host_field_and_a_damaged_copy_stop_no_listing(managed):
+    cluster = managed("own")
+    cluster.environment.kube.store.objects["sealclusters", OPERATOR_NAMESPACE, "default"]["spec"]["hosts"][0]["later"] = 1
+    assert [cluster(line).code for line in ("list", "status", "kubeconfig")] == [0, 0, 0]
+    (cluster.cli.state / "default/cluster.yaml").write_text("{")
+    done = cluster("list")
+    assert (done.code, "default" in done.out, "cluster.yaml" in done.err) == (0, True, True)
+
+
+def test_kubectl_seal_plans_a_file_for_the_command_line_unless_an_option_says_otherwise(cli):
+    cli.machines("a")
+    file = cli.folder / "new.yaml"
+    file.write_text(cli("gen", ROOTFS, CNI, "--masters", "10.0.0.11").out)
+    done = cli("plan", "-f", str(file), "--password-file", str(cli.password), program="kubectl-seal")
+    assert (done.code, "pass -n NAMESPACE" in done.err, cli.environment.planes) == (0, True, [])
+
+
+@pytest.mark.parametrize(("manager", "more"), [("outside", ["preflight", "retry"]), ("own", [])])
+def test_other_commands_warn_first_of_a_dead_operator(managed, manager, more):
+    cluster = managed(manager)
     cluster.kill_operator()
     cluster.pass_time(45)
-    for line in ("plan", "preflight", "logs", "snapshots", "retry"):
+    for line in ("plan", "logs", "snapshots", *more):
         done = cluster(line)
         assert (done.code, done.err.startswith("sealcluster: warning: no operator holds")) == (0, True), line
     assert cluster("plan --exit-code").code == 4
@@ -337,4 +371,4 @@ def test_the_page_of_the_command_line_names_the_dead_operator_of_a_self_managed_
     shown = cluster.environment.run(shown_after(60))
     assert (shown.tone, shown.headline.startswith("no operator holds"), "take-back default" in shown.headline) == ("bad", True, True)
     assert cluster.cli("take-back").code == 0
-    assert cluster.environment.run(shown_after(10)).presence.message == ""
+    assert "has not handed it over" in cluster.environment.run(shown_after(10)).headline

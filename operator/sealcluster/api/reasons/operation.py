@@ -102,7 +102,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.READY,
         TERMINAL,
         "The operator runs in this cluster, and would stop itself with what is asked. Or the command line has taken the cluster back.",
-        "Run the command in the message. The next command that leaves the cluster Ready hands it over again.",
+        "Run the command in the message. The next command that leaves the operator working hands the cluster over again.",
     ),
     Reason.NO_OPERATOR: for_cluster(
         C.READY,

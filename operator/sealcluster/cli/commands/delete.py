@@ -12,7 +12,15 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.managers.choice import recorded_manager
-from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.options import (
+    ClusterArgument,
+    CommonOptions,
+    LoginOptions,
+    RegistryOptions,
+    WaitOptions,
+    given_options,
+    refuse_options,
+)
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock
 from sealcluster.core.errors import TerminalError, invalid_spec
@@ -45,6 +53,8 @@ def delete(
     policy = {None: applied.spec.deletion_policy, True: DeletionPolicy.RESET, False: DeletionPolicy.RETAIN}[reset]
     if policy is DeletionPolicy.RETAIN and applied.deleting:
         raise invalid_spec(f"deleting {records.name}: its hosts are already being cleaned", "finish the deletion with --reset")
+    if policy is DeletionPolicy.RETAIN:
+        refuse_options("the hosts stay as they are", given_options(login, registries, wait), "leave it out, or pass --reset")
     state = manager.state() if policy is DeletionPolicy.RESET else None
     if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
         refusal = reset_refused_problem() if state.converted else undo_refused_problem()

@@ -6,16 +6,17 @@ from typing import Annotated, Any, NamedTuple
 
 import typer
 
+from sealcluster.api import ConditionType
 from sealcluster.cli.context import Context, emit, make_context, show
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import recorded_manager, uses_management_cluster
-from sealcluster.cli.managers.local import LocalManager
 from sealcluster.cli.options import CommonOptions, Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output.columns import table
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import cluster_names
-from sealcluster.core.presence import Presence
+from sealcluster.core.errors import TerminalError
+from sealcluster.core.presence import Presence, unknown
 
 AllNamespaces = Annotated[
     bool,
@@ -49,7 +50,10 @@ def list_clusters(context: Context, management: ManagementOptions, output: Forma
         rows = _of_objects(context, management, all_namespaces=all_namespaces)
     else:
         titles, place = ("CLUSTER",), f"clusters in {context.common.root}"
-        rows = [_of_records(recorded_manager(context, name)) for name in cluster_names(context.common.root)]
+        rows = [_of_records(context, name) for name in cluster_names(context.common.root)]
+    for row in rows:
+        if row.presence and row.presence.is_absent:
+            row.fields["lastSeen"] = ConditionType.STALLED.value  # as `status` shows it
     for presence in dict.fromkeys(row.presence for row in rows if row.presence and row.presence.message):
         names = ", ".join(row.fields["name"] for row in rows if row.presence == presence)
         print_message(f"{names}: {presence.message}", presence.remedy)
@@ -77,10 +81,23 @@ def _of_objects(context: Context, management: ManagementOptions, *, all_namespac
     return rows
 
 
-def _of_records(manager: LocalManager) -> _Row:
-    records, state, presence = manager.records, manager.state(), manager.presence()
+def _of_records(context: Context, name: str) -> _Row:
+    records = context.records(name)
+    try:
+        presence = recorded_manager(context, name).presence()
+    except TerminalError as error:  # damaged records of one cluster must not hide the others
+        presence = unknown(error.message, error.remedy)
+    state, _ = context.environment.run(records.management.load_state())
     applied, busy = records.applied_if_readable(), bool(cluster_lock.holder(records.directory))
     hosts = len(applied.spec.hosts if applied else state.inventory if state else ())
-    note = "manages itself" if presence else "handed over" if handover.load(records.directory) else "being changed" if busy else ""
+    note = (
+        "manages itself"
+        if handover.is_inside(records.directory)
+        else "handed over"
+        if handover.load(records.directory)
+        else "being changed"
+        if busy
+        else ""
+    )
     version, phase = state.version if state else "", records.status().phase or ""
-    return _Row({"name": manager.name, "hosts": hosts, "version": version, "lastSeen": phase, "busy": busy}, presence, note)
+    return _Row({"name": name, "hosts": hosts, "version": version, "lastSeen": phase, "busy": busy}, presence, note)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 
 from sealcluster.cli.context import Context
-from sealcluster.cli.environment import default_kubeconfigs
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.request import Request
@@ -55,7 +54,10 @@ def manager_and_request(
     file: Path | None,
     given: tuple[LoginOptions, RegistryOptions],
 ) -> tuple[Manager, Request | None]:
-    """Returns the manager of the named cluster or of the one in the file, and the request that the file makes."""
+    """Returns the manager of the named cluster or of the one in the file, and the request that the file makes.
+
+    A file may describe a new cluster for the command line, so only an option selects a management cluster for it.
+    """
     if file is None:
         return manager_of(context, management, cluster), None
     if cluster is not None:
@@ -63,13 +65,14 @@ def manager_and_request(
     manifests = read_manifests(file)
     name, namespace = manifests.cluster.name, manifests.cluster.metadata.namespace
     request = Request(manifests.cluster, manifests.referenced, *given)
-    can_connect = management.given or any(path.is_file() for path in default_kubeconfigs())
-    if not (can_connect and uses_management_cluster(context, management, name)):
-        if namespace and name not in cluster_names(context.common.root):
-            print_message(f"note: {name} has no records here, so it counts as new; if an operator manages it, pass -n {namespace}")
+    if not management.given:
+        may_be_operators = bool(namespace) or uses_management_cluster(context, management, name)
+        if may_be_operators and name not in cluster_names(context.common.root):
+            place = namespace or "NAMESPACE"
+            print_message(f"note: {name} has no records here, so it counts as new; if an operator manages it, pass -n {place}")
         return recorded_manager(context, name), request
     if namespace and management.namespace not in (None, namespace):
         text = f"reading the arguments: -n is {management.namespace}, but the manifest has metadata.namespace: {namespace}"
         raise invalid_spec(text, "pass that namespace, or correct the manifest")
-    place = ManagementOptions(management.kubeconfig, management.context, management.namespace or namespace)
-    return manager_of(context, place, name), request
+    options = ManagementOptions(management.kubeconfig, management.context, management.namespace or namespace)
+    return manager_of(context, options, name), request

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, TAKE_OVER_ANNOTATION, SealCluster, SealClusterStatus
 from sealcluster.cli.context import Context
+from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_logs import INTERVAL, follow_job_logs, show_job_logs
 from sealcluster.cli.hosts.targets import mention_proxy, select_hosts
 from sealcluster.cli.input.request import Request
@@ -29,7 +30,7 @@ from sealcluster.phases.backups import StoreBackups, backups_finished
 from sealcluster.phases.etcd_snapshots import EtcdSnapshots, request_served
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.status.builder import status_of
-from sealcluster.status.display import Audience
+from sealcluster.status.display import Audience, without_operator
 from sealcluster.status.preflight_report import StoredReport, dumps
 
 HOSTS_INTERVAL = 5.0
@@ -61,8 +62,15 @@ class LocalManager(Manager):
         return handover.audience(self.records.directory)
 
     def presence(self) -> Presence | None:
-        """Returns whether the operator inside the cluster holds it; None if it was not handed to one."""
-        return None
+        """Returns whether the operator inside the cluster holds it; None if none is to, or a command is still at work."""
+        return handover.missing_operator(self.records.directory, self.records.applied_if_readable())
+
+    def _warn_of_missing_operator(self) -> bool:
+        """Says so if the cluster is to manage itself and does not. Returns True then."""
+        presence = self.presence() or Presence()
+        if presence.is_absent:
+            print_message(f"warning: {presence.message}", presence.remedy)
+        return presence.is_absent
 
     def status(self) -> StatusView:
         found = status_of(observe(self.context, Request(self.cluster())), self.records.status())
@@ -83,14 +91,20 @@ class LocalManager(Manager):
     def _view(self, status: SealClusterStatus) -> StatusView:
         applied, destination = self.cluster(), handover.load(self.records.directory)
         note = f"it was handed over to {destination}" if destination else ""
-        busy = cluster_lock.holder(self.records.directory)
-        return StatusView(self.name, status, applied.spec.hosts, busy, note, self.audience(), to_manifest(applied))
+        busy, presence = cluster_lock.holder(self.records.directory), self.presence() or Presence()
+        if presence.message:
+            status, note = without_operator(status, presence, is_observed=True), "this command has observed the hosts itself"
+        return StatusView(self.name, status, applied.spec.hosts, busy, note, self.audience(), to_manifest(applied), presence)
 
     def look(self, *, backups: bool = False) -> Look:
+        if backups:  # the commands that take a cluster back for a restore need no such warning
+            self._warn_of_missing_operator()
         return _look(observe(self.context, Request(self.cluster()), images=False, backups=backups))
 
     def plan(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> Plan:
-        return self.context.environment.run(plan_of(self.context, self._subject(request, login, registries)))
+        lacks_operator = self._warn_of_missing_operator()
+        found = self.context.environment.run(plan_of(self.context, self._subject(request, login, registries)))
+        return replace(found, differs=found.differs or lacks_operator)
 
     def _subject(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> Subject:
         if request is not None:
@@ -104,6 +118,7 @@ class LocalManager(Manager):
 
     def evidence(self) -> tuple[Evidence, ...]:
         self.cluster()
+        self._warn_of_missing_operator()
         return self.with_records(lambda records: records.load_evidence()) or failure_details.evidence_from_status(self.records.status())
 
     def job_logs(self, host: str | None, shown: Sequence[Evidence], *, follow: bool, jobs: int | None, step: str, tail: int) -> None:

@@ -71,7 +71,8 @@ async def readings(link: Link) -> AsyncGenerator[StatusView | SealError, None]:
 
 def view_of(body: Body, presence: Presence) -> StatusView:
     """Returns what is shown of a SealCluster. Its status says nothing of the present if no operator holds it."""
-    hosts = [Host.model_validate(host) for host in body["spec"]["hosts"]]
+    # An operator of a later release may have fields that this one does not know.
+    hosts = [Host.model_validate({key: host[key] for key in ("name", "address", "roles") if key in host}) for host in body["spec"]["hosts"]]
     status = without_operator(SealClusterStatus.model_validate(body.get("status") or {}), presence)
     note = "this is what the operator wrote last, and may no longer be true" if presence.is_absent else ""
     return StatusView(body["metadata"]["name"], status, hosts, note=note, document=body, presence=presence)

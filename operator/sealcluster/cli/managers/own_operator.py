@@ -10,6 +10,7 @@ from typing import TypeGuard
 import typer
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, SealCluster
+from sealcluster.api.built_in import OPERATOR
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.own_operator import refuse_other_version
@@ -17,9 +18,9 @@ from sealcluster.cli.input.request import Request
 from sealcluster.cli.managers.base import Look, Wish
 from sealcluster.cli.managers.local import LocalManager
 from sealcluster.cli.managers.operator import nobody, readings, retry_annotation
-from sealcluster.cli.options import Format, WaitOptions
+from sealcluster.cli.options import Format, RegistryOptions, WaitOptions
 from sealcluster.cli.output.status_tree import StatusView
-from sealcluster.cli.reconcile import check_lost_hosts, checked_request
+from sealcluster.cli.reconcile import check_lost_hosts, check_request, request_for_operator
 from sealcluster.cli.self_managed import access, changes, transfer
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
@@ -27,7 +28,6 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.presence import Operator, Presence, absent
 from sealcluster.rules.self_management import refuse_older_operator, replaces_operator
 from sealcluster.status.builder import status_of
-from sealcluster.status.display import without_operator
 
 SNAPSHOTS_WITHIN = "15m"
 """How long to wait for snapshots. The operator retries one that fails without end."""
@@ -49,7 +49,7 @@ class OwnOperator(LocalManager):
     def status(self) -> StatusView:
         if _is_operators(self._reading):
             return replace(self._reading, note="it manages itself")
-        return self._observed(super().status())
+        return super().status()
 
     def watch(self, draw: Callable[[StatusView], None]) -> None:
         async def work() -> None:
@@ -60,15 +60,9 @@ class OwnOperator(LocalManager):
                         draw(self._reading)
                     else:
                         last = status_of(await own.observe(), last)
-                        draw(self._observed(self._view(last)))
+                        draw(self._view(last))
 
         self.context.environment.run(work())
-
-    def _observed(self, shown: StatusView) -> StatusView:
-        """Returns the status that this command has observed, with the reason why it is not the operator's."""
-        presence = self.presence()
-        status = without_operator(shown.status, presence, is_observed=True)
-        return replace(shown, status=status, presence=presence, note="this command has observed the hosts itself")
 
     def require_changeable(self, doing: str) -> None:
         """Raises nothing: changes go to the operator."""
@@ -82,10 +76,14 @@ class OwnOperator(LocalManager):
         stored: Callable[[], None] = lambda: None,
         data: Sequence[str] = (),
     ) -> None:
+        # A request that is refused must leave the cluster with its operator.
+        check_request(self.context, self.records, self.cluster(), request, wait)
         if not self._is_left_to_operator(command, request.cluster):
             super().apply(command, request, wait, output, stored, data)
             return
-        request = checked_request(self.context, self.records, request, wait, data)
+        if request.registries != RegistryOptions() and request.cluster.spec.image(OPERATOR) == self.cluster().spec.image(OPERATOR):
+            print_message("note: the options for registries hold for this computer; the operator has its own in the values of its entry")
+        request = request_for_operator(self.context, self.records, request, data)
         asked = changes.change(self.context, self.records, request, wait, stored)
         raise typer.Exit(self._operator.follow(asked, wait.timeout_seconds, output))
 

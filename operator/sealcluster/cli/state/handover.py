@@ -9,11 +9,13 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+from sealcluster.api import SealCluster
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.state import cluster_lock, private_files
 from sealcluster.core.errors import invalid_spec
+from sealcluster.core.presence import Presence, absent
 from sealcluster.rules.newer_side import Base
-from sealcluster.rules.self_management import command_line_remedy
+from sealcluster.rules.self_management import command_line_remedy, operator_entry
 from sealcluster.status.display import Audience
 
 FILE = "handed-over.json"
@@ -107,6 +109,14 @@ def refuse(directory: Path, doing: str, command: str = "the same command") -> No
         f"finish it: sealcluster pivot {destination.name} -n {destination.namespace} "
         f"(if that SealCluster does not exist, you can delete {directory / FILE} instead)",
     )
+
+
+def missing_operator(directory: Path, applied: SealCluster | None) -> Presence | None:
+    """Returns why a cluster that is to manage itself does not, while the command line has it and no command is at work; else None."""
+    is_resting = load(directory) is None and not cluster_lock.holder(directory)
+    if applied is None or applied.deleting or operator_entry(applied.spec) is None or not is_resting:
+        return None
+    return absent("the command line has not handed it over", f"run `sealcluster retry {directory.name}`")
 
 
 def audience(directory: Path) -> Audience:
