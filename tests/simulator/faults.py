@@ -154,6 +154,9 @@ async def _drift(sim: Simulation, fault: Fault) -> None:
         if path.startswith(MANIFESTS):
             machine.files.remove(path)
     machine.reset_hosts()
+    if machine.node_ips and "init" in machine.journal and fault.target % 2:
+        machine.forwarding = 0
+        machine.files.remove("/usr/bin/kubectl")
 
 
 async def _management(sim: Simulation, fault: Fault) -> None:

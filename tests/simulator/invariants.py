@@ -12,6 +12,7 @@ from sealcluster.core.objects import ObjectId
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
 from sealcluster.engine.executor import FENCE
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB
+from sealcluster.rules.image_drift import FILES_JOB, KERNEL_JOB
 from sealcluster.status.report import Report
 from simulator.former_images import lost_images
 from simulator.model import etc_hosts
@@ -21,8 +22,8 @@ from simulator.model.model import Model
 from simulator.model.objects import StoredObject
 from simulator.simulation import Simulation
 
-OPTIONAL_STEPS = frozenset({FENCE, PREPARE_JOB})
-"""Whether these run depends on timing: a host unpacks its update in advance only if it has to wait for its turn."""
+OPTIONAL_STEPS = frozenset({FENCE, PREPARE_JOB, FILES_JOB, KERNEL_JOB})
+"""Whether these run depends on timing: a host unpacks its update in advance only if it has to wait for its turn, and an update repairs drift too."""
 
 TIME_TO_NOTICE = 90.0
 """Seconds within which a fault of the pod network must end Ready."""

@@ -9,6 +9,7 @@ from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.deliveries import Delivery
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.generation import Generation
+from sealcluster.core.image_content import ContentFacts
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe
 from sealcluster.core.volumes import LocalVolume
@@ -261,6 +262,8 @@ class HostFacts:
     deliveries: tuple[Delivery, ...] = ()
     """What SealCluster has put into this host's registry. Empty until it first does so with a release that records them."""
     files: Mapping[str, ManagedFile] = field(default_factory=dict)
+    content: ContentFacts = field(default_factory=ContentFacts)
+    """What the host has of the things that its image has installed. Only observed once kubeadm has set up its kubelet."""
     hosts_block: str | None = None
     """Text between our markers in /etc/hosts; None: no block."""
     hosts_overridden: bool = False

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import chain, islice
 
 from sealcluster.api import Host, Reboot
+from sealcluster.core import paths
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
@@ -34,6 +35,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
     return FactsQuery(
         files=_key_files(known) if has_etcd else (),
         directories=spec.kubeadm.patch_directories,
+        rootfs=paths.rootfs(known.desired.name) if in_inventory else "",
         etcd=has_etcd,
         certificates=in_inventory and host.is_control_plane,
         probe=(*_control_plane_targets(known, host), *_joining_targets(known, host), *_endpoint_targets(known, host)),

@@ -15,6 +15,7 @@ from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
+from sealcluster.host.image_content import content_values, parse_content
 from sealcluster.host.network_probe import parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
@@ -52,7 +53,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "WANT_PREFLIGHT": query.preflight,
         "WANT_REBOOT": query.reboot,
     }
-    return program("facts", values)
+    return program("facts", values | content_values(query.rootfs))
 
 
 def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float) -> HostFacts:
@@ -131,6 +132,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         moved_tags=host_records.moved_tags(lines("moved-tags")),
         deliveries=host_records.deliveries(lines("deliveries"), lines("unneeded")),
         files=_files(lines("managed"), lines("digests"), query),
+        content=parse_content(lines, query.rootfs, shared_kernel="shared-kernel" in raw),
         hosts_block=host_records.hosts_block(text(raw.get("hosts", b""))),
         hosts_overridden="hosts-overridden" in raw,
         units=linux.units(texts.get("units", ""), query.units),

@@ -1,4 +1,4 @@
-"""Repair drift on joined hosts: stopped units, missing static pods and changed files of ours.
+"""Repair drift on joined hosts: stopped units, missing static pods, changed files of ours, and what the image has installed.
 
 People edit and move the manifests of static pods, for example to restart one. So an edited manifest stays as it is,
 and a missing one is restored only after a while. etcd's manifest is never restored: that could start etcd in the
@@ -9,14 +9,15 @@ The phases for /etc/hosts, load balancers and certificates repair those by thems
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
 from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import Job, KeepManifests, PutFiles, RestoreManifests, StartUnits
+from sealcluster.core.ops import Job, KeepManifests, PutFiles, RepairKernel, RestoreImageFiles, RestoreManifests, StartUnits
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
@@ -35,12 +36,15 @@ from sealcluster.rules.drift_repair import (
     stopped_units,
 )
 from sealcluster.rules.etcd.restore import left_stopped
+from sealcluster.rules.image_drift import FILES_JOB, KERNEL_JOB, describe_unwatched, image_drift
 from sealcluster.rules.rootfs_files import files_digest
 
 START = ActionType("start-units", "start units", Stops.NOTHING)
 RESTORE = ActionType("restore-manifests", "restore static pods", Stops.NOTHING)
 KEEP = ActionType("keep-manifests", "copy edited static pods", Stops.NOTHING)
 REWRITE = ActionType("rewrite-files", "rewrite files", Stops.NOTHING)
+REINSTALL = ActionType(FILES_JOB, "restore files of the image", Stops.NOTHING)
+KERNEL = ActionType(KERNEL_JOB, "restore kernel settings", Stops.NOTHING)
 
 
 class DriftRepair(Phase):
@@ -65,6 +69,7 @@ class DriftRepair(Phase):
 
     def _repairs(self, view: ClusterView, host: HostView, without_etcd: tuple[str, ...]) -> Iterator[Action]:
         """Yield the repairs of one host. `without_etcd` names the hosts on which etcd's manifest is missing."""
+        yield from self._repairs_of_image(view, host)  # units start only with their programs
         if missing := restorable_manifests(view, host):
             yield self._restore_action(host, missing, without_etcd)
         if edits := working_edits(view, host):
@@ -75,6 +80,15 @@ class DriftRepair(Phase):
             yield Action(self.name, START, host.name, why=f"stopped: {', '.join(stopped)}")
         if changed := changed_files(view, host):
             yield Action(self.name, REWRITE, host.name, why=f"{len(changed)} changed")
+
+    def _repairs_of_image(self, view: ClusterView, host: HostView) -> Iterator[Action]:
+        """Yield the repairs of what the image has installed on one host."""
+        found = image_drift(view, host)
+        why = _summary([what for what, _ in found.findings])
+        if found.files:
+            yield Action(self.name, REINSTALL, host.name, why=why)
+        if found.settings or found.modules:
+            yield Action(self.name, KERNEL, host.name, why=why)
 
     def _restore_action(self, host: HostView, missing: tuple[str, ...], without_etcd: tuple[str, ...]) -> Action:
         """Return the action that restores missing manifests.
@@ -118,6 +132,13 @@ class DriftRepair(Phase):
         elif action.type is RESTORE:
             missing = restorable_manifests(view, host)
             job = Job("restore-manifests", digest(*missing), RestoreManifests(missing), timeout=60)
+        elif action.type is REINSTALL:
+            lost = tuple(image_drift(view, host).files)
+            job = Job(FILES_JOB, digest(*(file.path for file in lost)), RestoreImageFiles(paths.rootfs(view.name), lost), timeout=300)
+        elif action.type is KERNEL:
+            found = image_drift(view, host)
+            op = RepairKernel(tuple(found.modules), found.settings, found.changes_whole_kernel)
+            job = Job(KERNEL_JOB, digest(*found.modules, *found.settings), op, timeout=60)
         elif action.type is KEEP:
             edits = working_edits(view, host)
             job = Job("keep-manifests", digest(*chain.from_iterable(edits)), KeepManifests(edits), timeout=60)
@@ -130,11 +151,16 @@ class DriftRepair(Phase):
         """Return the condition Drifted, whose message names the first few differences."""
         found = [str(difference) for difference in drift(view)]
         if not found:
-            return {ConditionType.DRIFTED: ConditionValue.false()}
-        text = "; ".join(found[:5])
-        if len(found) > 5:
-            text += f" (and {len(found) - 5} more)"
-        return {ConditionType.DRIFTED: ConditionValue.true(Reason.DRIFT_FOUND, text)}
+            return {ConditionType.DRIFTED: ConditionValue.false(message=describe_unwatched(view))}
+        return {ConditionType.DRIFTED: ConditionValue.true(Reason.DRIFT_FOUND, _summary(found))}
+
+
+def _summary(differences: Sequence[str]) -> str:
+    """Return the first few differences, and the number of the others."""
+    text = "; ".join(differences[:5])
+    if len(differences) > 5:
+        text += f" (and {len(differences) - 5} more)"
+    return text
 
 
 def working_edits(view: ClusterView, host: HostView) -> tuple[tuple[str, str], ...]:

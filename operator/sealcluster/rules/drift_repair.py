@@ -1,4 +1,4 @@
-"""Find drift on joined hosts: units, static pods and files that differ from what we left there."""
+"""Find drift on joined hosts: units, static pods, files and kernel settings that differ from what we left there."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import encryption_files_to_rewrite
 from sealcluster.rules.etcd.restore import must_resume
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
+from sealcluster.rules.image_drift import KEPT, REPAIRED, image_drift
 from sealcluster.rules.names import digest_of
 from sealcluster.rules.rootfs_files import rootfs_files
 
@@ -33,8 +34,6 @@ CONTROL_PLANE_MANIFESTS = (ETCD_MANIFEST, API_SERVER_MANIFEST, *PORTS)
 GRACE_SECONDS = 300.0
 """How long a manifest must be seen missing before it is restored, or unchanged before it counts as one that works."""
 
-REPAIRED = "it is being repaired"
-KEPT = "it stays as it is"
 LATER = f"it is restored after {GRACE_SECONDS / 60:.0f} minutes"
 
 
@@ -69,6 +68,8 @@ def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:
     assert host.facts is not None
     for unit in stopped_units(view, host):
         yield Drift(host.name, f"{unit}.service is {host.facts.units[unit]}")
+    for what, outcome in image_drift(view, host).findings:
+        yield Drift(host.name, what, outcome)
     for name in restorable_manifests(view, host):
         yield Drift(host.name, f"static pod {name} is missing", LATER)
     for name in edited_manifests(view, host):

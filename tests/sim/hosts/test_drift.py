@@ -4,12 +4,15 @@ from dataclasses import replace
 
 import pytest
 
+from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import ConditionStatus
 from sealcluster.core import paths
 from sealcluster.status.conditions import summarize
 from sim.simulate import cluster, simulate
+from sim.updates.common import images, push
+from simulator import scenarios
 from simulator.model.machine import MANIFESTS
 from simulator.specs import ROOTFS
 
@@ -36,6 +39,14 @@ def delete_rendered_file(sim):
     machine.files.remove(path)
 
 
+def harden(sim, name="w1"):
+    sim.machine(name).forwarding = 0
+
+
+def delete_program(sim, name="w1"):
+    sim.machine(name).files.remove("/usr/bin/kubectl")
+
+
 DRIFT = {
     "a rewritten /etc/hosts": (rewrite_hosts, "our entries in /etc/hosts are changed", "w1"),
     "a deleted static pod of the balancer": (delete_balancer, "is missing", "w1"),
@@ -44,6 +55,8 @@ DRIFT = {
     "a stopped kubelet": (lambda sim: stop(sim, "m2", "kubelet", "inactive"), "kubelet.service is inactive", "m2"),
     "a failed containerd": (lambda sim: stop(sim, "w1", "containerd"), "containerd.service is failed", "w1"),
     "a failed registry": (lambda sim: stop(sim, "m1", "registry"), "registry.service is failed", "m1"),
+    "no forwarding": (harden, "net.ipv4.ip_forward is 0 instead of 1", "w1"),
+    "a deleted program": (delete_program, "/usr/bin/kubectl is missing", "w1"),
 }
 
 
@@ -297,3 +310,44 @@ def test_a_repair_that_fails_stays_visible():
         assert ready_of(told).status is ConditionStatus.FALSE
 
     simulate(cluster("m1", "m2", "m3"), scenario)
+
+
+def test_a_file_that_turns_forwarding_off_stays_named_after_one_repair():
+    async def scenario(sim):
+        await sim.settled()
+        sim.work()
+        sim.machine("w1").forwarding_files = (("/etc/sysctl.d/zz.conf", 0),)
+        harden(sim)
+        await pause(sim, 10 * MINUTE)
+        assert (sim.work(), sim.last.ready) == ({"w1": ["repair-kernel"]}, True)
+        assert "w1: /etc/sysctl.d/zz.conf sets net.ipv4.ip_forward to 0" in sim.last.assessment.details[C.DRIFTED].message
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+@pytest.mark.parametrize("beside", ["an upgrade", "a restore", "a lost host"])
+def test_what_the_image_has_installed_is_repaired_beside_other_work(beside):
+    names = ("m1", "m2", "m3", "w1")
+
+    async def scenario(sim):
+        await sim.settled()
+        if beside == "an upgrade":
+            push(sim, "v1.35.2")
+            sim.submit(cluster(*names, images=images("v1.35.2")))
+            await sim.until(lambda r: r.view.updates.updating)
+        elif beside == "a restore":
+            request = await scenarios.take_snapshots(sim)
+            scenarios.lose_quorum(sim)
+            sim.submit(sim.desired.spec, annotations={SNAPSHOT_ANNOTATION: "now", RESTORE_ANNOTATION: request})
+            await sim.until(lambda r: r.view.state.restore.running)
+        else:
+            sim.model.power_off(sim.machine("m3"))
+        for name in ("m1", "w1"):
+            harden(sim, name)
+            delete_program(sim, name)
+        machines = [sim.machine("m1"), sim.machine("w1")]
+        await sim.until(lambda _: all(each.forwarding and each.files.exists("/usr/bin/kubectl") for each in machines), 30 * MINUTE)
+        sim.model.power_on(sim.machine("m3"))
+        await sim.settled()
+
+    simulate(cluster(*names), scenario)

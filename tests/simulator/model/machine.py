@@ -131,6 +131,11 @@ class Machine:
     installing: bool = False
     """True: a package manager installs packages and blocks the shutdown."""
 
+    forwarding: int = 1
+    """net.ipv4.ip_forward. The kubelet's unit sets it at every boot."""
+    forwarding_files: tuple[tuple[str, int], ...] = ()
+    """Other people's files that set it after the image's, with their values."""
+
     firewall: str = ""
     """`firewalld` or `ufw`. It lets in nothing but SSH and what `firewall_rules` allow."""
     firewall_rules: OpenFirewall | None = None

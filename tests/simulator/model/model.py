@@ -157,6 +157,7 @@ class Model:
             machine.units.booted(self.now())
         if machine.units.active("kubelet"):
             machine.restore_hosts()
+            machine.forwarding = 1
         self.pods.sync(machine, self.now())
         self.note(f"{machine.name}: booted")
 

@@ -10,7 +10,7 @@ from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
-from simulator.model import certificate_texts, etc_hosts
+from simulator.model import certificate_texts, etc_hosts, image_content
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
@@ -99,6 +99,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         moved_tags={tag: digest for tree in machine.registry.trees.values() for tag, digest in tree.moved.items()},
         deliveries=tuple(delivery for tree in machine.registry.trees.values() for delivery in tree.recorded()),
         files=files,
+        content=image_content.observe(machine, query.rootfs),
         hosts_block=etc_hosts.block(machine.hosts_text),
         hosts_overridden=etc_hosts.overridden(machine.hosts_text),
         units={name: machine.units.table[name].state for name in query.units if name in machine.units.table},

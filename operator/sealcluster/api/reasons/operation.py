@@ -275,7 +275,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.DRIFT_FOUND: for_host(
         C.DRIFTED,
         TRANSIENT,
-        "Something on the host was changed. SealCluster restores it, except edited static pods and your own kubeadm patches.",
+        "Something on the host was changed. SealCluster restores it, except what somebody has edited or replaced, and your own kubeadm patches.",
         "Nothing, unless the message names a step. If it happens again, find out what else manages the host.",
     ),
     Reason.INTERNAL_ERROR: for_cluster(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
 from sealcluster.core.ops.declaration import Op, operation, secret_values
 from sealcluster.core.ops.inputs import Exports, File, Inputs, Program, Value, checked_path, word, words
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
@@ -191,6 +192,34 @@ class StartUnits(Op):
 
     def inputs(self) -> Inputs:
         return Inputs({"units": words(self.units)})
+
+
+@operation(script="op_restore_image_files", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class RestoreImageFiles(Op):
+    """Install missing files of a built-in image again. If all CNI plugins are gone, also restart the pods that install their own."""
+
+    root: str
+    files: tuple[DriftedFile, ...]
+
+    def inputs(self) -> Inputs:
+        rows = (words((file.part, f"{file.mode:04o}", checked_path(file.source), checked_path(file.path))) for file in self.files)
+        return Inputs({"scripts": f"{self.root}/scripts", "plugins": CNI_PLUGINS}).put("in/list", "".join(f"{row}\n" for row in rows))
+
+
+@operation(script="op_repair_kernel", repeatable=True, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class RepairKernel(Op):
+    """Load modules and write settings of the running kernel."""
+
+    modules: tuple[str, ...]
+    settings: Mapping[str, int]
+    whole_kernel: bool
+    """True if that reaches beyond the host's network namespace. A container then refuses it."""
+
+    def inputs(self) -> Inputs:
+        settings = words(f"{name}={value}" for name, value in self.settings.items())
+        return Inputs({"modules": words(self.modules), "settings": settings, "whole_kernel": self.whole_kernel})
 
 
 @operation(script="op_reboot", repeatable=False, secrets={}, unit="")

@@ -86,6 +86,8 @@ class FactsQuery:
     """More files whose SHA-256 is needed. `HostFacts.files` has them with an empty `recorded`."""
     directories: tuple[str, ...] = ()
     """Paths for `HostFacts.directories_missing`."""
+    rootfs: str = ""
+    """The directory of the cluster's root file system, for `HostFacts.content`."""
     etcd: bool = False
     """Ask the etcd member on this host. For control-plane hosts."""
     certificates: bool = False

@@ -1,6 +1,8 @@
 # Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
+# Uses: image_content
+# Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 section date
 date +%s.%N
 
@@ -165,6 +167,10 @@ if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
 	section units
 	printf '%s\n' "$*"
 	systemctl is-active "$@" 2>/dev/null
+fi
+
+if [ -n "$IMAGE_SETTINGS" ] && [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
+	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
 fi
 
 if [ -n "$DIRECTORIES" ]; then

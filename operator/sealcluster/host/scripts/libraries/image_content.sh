@@ -1,0 +1,63 @@
+# Describes what a host has of the things that its image has installed. Paths are printed with a leading dot.
+
+# Succeeds in a container. Only the first network namespace of a kernel has the limits of the neighbour table.
+shares_kernel() {
+	[ -e "$R/run/systemd/container" ] || [ ! -e "$R/proc/sys/net/ipv4/neigh/default/gc_thresh1" ]
+}
+
+# describe_files <patterns of the sources> <paths of the texts to compare>. Programs are compared by size: their digests would take a second.
+# shellcheck disable=SC2086 # the arguments are lines, and patterns are to be expanded
+describe_files() {
+	recorded=$(grep -H '' ./var/lib/sealcluster/image/*.files)
+	section image-list
+	printf '%s\n' "$recorded"
+	section image-digests
+	sha256sum $2
+	set -- $1
+	for line in $recorded; do set -- "$@" ".${line#*:}"; done
+	section image-sizes
+	stat -L -c '%s %a %n' "$@"
+}
+
+# describe_settings <paths below /proc/sys> <pattern of their names>
+# shellcheck disable=SC2086 # the paths are lines
+describe_settings() {
+	pattern=$2
+	section kernel-values
+	grep -H '' $1
+	section kernel-read-only
+	for file in $1; do [ -w "$file" ] || printf '%s\n' "$file"; done
+	set --
+	for file in ./etc/sysctl.d/*.conf ./run/sysctl.d/*.conf ./usr/local/lib/sysctl.d/*.conf ./usr/lib/sysctl.d/*.conf; do
+		# shellcheck disable=SC3013 # every sh of Linux has -ef
+		[ "$file" -ef ./etc/sysctl.conf ] || set -- "$@" "$file"
+	done
+	section kernel-files
+	printf '%s\n' "$@"
+	section kernel-lines
+	grep -H -E "^[[:space:]]*-?($pattern)[[:space:]]*=" "$@" ./etc/sysctl.conf ./etc/ufw/sysctl.conf
+}
+
+# describe_modules <names>. A module that is built in, or that the kernel lacks, is not in modules.dep.
+describe_modules() {
+	section unloaded-modules
+	for module in $1; do
+		[ ! -d "./sys/module/$module" ] && grep -q "/$module\\.ko" "./lib/modules/$(uname -r)/modules.dep" || continue
+		blocker=$(grep -l -x 1 ./proc/sys/kernel/modules_disabled ||
+			grep -l -E "^[[:space:]]*install[[:space:]]+${module}[[:space:]]+[/a-z]*(true|false)" ./etc/modprobe.d/*.conf ./run/modprobe.d/*.conf \
+				./usr/lib/modprobe.d/*.conf)
+		printf '%s %s\n' "$module" "${blocker%%"$IFS"*}"
+	done
+}
+
+# describe_content <sources> <texts> <settings> <pattern> <modules>: the arguments are lines.
+describe_content() (
+	cd "${R:-/}" || exit
+	IFS='
+'
+	describe_settings "$3" "$4"
+	if shares_kernel; then section shared-kernel; fi
+	[ -e "$S/image/kubelet.files" ] || exit 0
+	describe_files "$1" "$2"
+	shares_kernel || describe_modules "$5"
+)

@@ -1,0 +1,170 @@
+"""Compare a joined host with the list of what its image has installed, and decide what is repaired.
+
+What is missing is put back. What somebody has replaced or configured stays, and is named.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from sealcluster.core.host_view import HostView
+from sealcluster.core.image_content import (
+    FORWARDING,
+    REGISTRY_PART,
+    SETTINGS,
+    SYSCTL_FILE,
+    ContentFacts,
+    DriftedFile,
+    KernelSetting,
+    Purpose,
+)
+from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.distribute_registry import REGISTRY_JOB
+
+KERNEL_JOB = "repair-kernel"
+FILES_JOB = "restore-image-files"
+SUSPECT_SECONDS = 86400.0
+"""How long after a repair a file is named that loses at boot. Playbooks apply such files one by one."""
+SHOWN = 3
+"""The most missing files of one folder that are named one by one."""
+
+REPAIRED = "it is being repaired"
+KEPT = "it stays as it is"
+NO_COPY = "the host has no copy of it"
+READ_ONLY = "it cannot be written on this host"
+CORRECT_FILE = "correct that file, or it undoes the setting again"
+
+
+@dataclass
+class ImageDrift:
+    """How one host differs from the list."""
+
+    findings: list[tuple[str, str]] = field(default_factory=list)
+    """Each difference, and what becomes of it."""
+    files: list[DriftedFile] = field(default_factory=list)
+    """The files to restore."""
+    settings: dict[str, int] = field(default_factory=dict)
+    """The kernel settings to write."""
+    modules: list[str] = field(default_factory=list)
+    """The modules to load."""
+
+    @property
+    def changes_whole_kernel(self) -> bool:
+        """True if the repair reaches beyond the host's network namespace."""
+        return bool(self.modules) or any(SETTINGS[name][1] is not Purpose.NETWORK for name in self.settings)
+
+
+def image_drift(view: ClusterView, host: HostView) -> ImageDrift:
+    """Return how a joined host differs from the list. Of an image without records, only forwarding is known."""
+    found = ImageDrift()
+    if host.facts is None or not view.joined(host):
+        return found
+    content = host.facts.content
+    is_listed = content.listed and not host.foreign
+    for setting in content.settings:
+        # kubeadm demands forwarding of every host, whatever has set it up.
+        if is_listed or setting.name == FORWARDING:
+            _compare_setting(view, host, setting, found)
+    if is_listed:
+        _compare_modules(content, found)
+        _compare_files(view, host, found)
+    if host.foreign:  # the host is not ours to change yet
+        return ImageDrift([(what, KEPT) for what, _ in found.findings])
+    return found
+
+
+def describe_unwatched(view: ClusterView) -> str:
+    """Return what cannot be compared because an image keeps no records; empty if there is no such host."""
+    for host in view.desired:
+        if host.facts is None or host.foreign or not view.joined(host):
+            continue
+        content = host.facts.content
+        if content.settings and not content.listed:
+            return "the image does not record what it installs, so its programs and most kernel settings are not watched"
+    return ""
+
+
+def _wanted(view: ClusterView, content: ContentFacts, setting: KernelSetting) -> int | None:
+    """Return the value that the setting must have on this host, or None if it may have any."""
+    value, purpose = SETTINGS[setting.name]
+    if purpose is Purpose.NETWORK:
+        return value
+    if content.shared_kernel:
+        return None
+    if purpose is Purpose.KUBELET and not view.spec.kubeadm.kubelet.get("protectKernelDefaults"):
+        return None
+    # The image's script has left out the limits that were higher already.
+    return dict(setting.files).get(SYSCTL_FILE)
+
+
+def _compare_setting(view: ClusterView, host: HostView, setting: KernelSetting, found: ImageDrift) -> None:
+    """Add the drift of one kernel setting, and the files that cause it."""
+    assert host.facts is not None
+    wanted = _wanted(view, host.facts.content, setting)
+    purpose = SETTINGS[setting.name][1]
+    is_limit = purpose is Purpose.LIMIT
+    if wanted is None or (is_limit and not setting.writable):
+        return
+
+    def is_wrong(value: int) -> bool:
+        return value != wanted if purpose is Purpose.KUBELET else value < wanted
+
+    against = [entry for entry in setting.files if is_wrong(entry[1])]
+    winners = [entry for entry in against if entry == setting.files[-1]]
+    if is_limit and winners:  # the administrator's choice, with which pods still work
+        if is_wrong(setting.value):
+            found.findings.append((f"{winners[0][0]} lowers {setting.name} from {wanted} to {winners[0][1]}", KEPT))
+        return
+    if is_wrong(setting.value):
+        found.findings.append((f"{setting.name} is {setting.value} instead of {wanted}", REPAIRED if setting.writable else READ_ONLY))
+        if setting.writable:
+            found.settings[setting.name] = wanted
+    has_been_undone = is_wrong(setting.value) or _repaired_recently(view, host)
+    for path, value in against if has_been_undone else winners:
+        found.findings.append((f"{path} sets {setting.name} to {value}", CORRECT_FILE))
+
+
+def _repaired_recently(view: ClusterView, host: HostView) -> bool:
+    assert host.facts is not None
+    entry = host.facts.journal.get(KERNEL_JOB)
+    return entry is not None and view.clock_of(host) - entry.time < SUSPECT_SECONDS
+
+
+def _compare_modules(content: ContentFacts, found: ImageDrift) -> None:
+    for name, blocker in content.unloaded:
+        if blocker:
+            found.findings.append((f"{blocker} keeps the kernel module {name} from loading", KEPT))
+        else:
+            found.findings.append((f"the kernel module {name} is not loaded", REPAIRED))
+            found.modules.append(name)
+
+
+def _compare_files(view: ClusterView, host: HostView, found: ImageDrift) -> None:
+    """Add the files that are missing or changed."""
+    assert host.facts is not None
+    facts = host.facts
+    # Between a new root file system and its init script, the host has the files of neither image.
+    is_installed = facts.done(INIT_SCRIPT) and facts.after(INIT_SCRIPT, ROOTFS_PARTS_JOB)
+    if not is_installed:
+        return
+    has_registry = view.has_registry(host) and host.done(REGISTRY_JOB)
+    files = [file for file in facts.content.files if has_registry or file.part != REGISTRY_PART]
+    found.files = [file for file in files if file.missing and file.source]
+    found.findings += [(what, REPAIRED) for what in _describe_missing(found.files)]
+    found.findings += [(f"{file.path} is missing", NO_COPY) for file in files if file.missing and not file.source]
+    if facts.after(INIT_SCRIPT, ROOTFS_FILES_JOB):
+        found.findings += [(f"{file.path} is not the image's", KEPT) for file in files if not file.missing]
+
+
+def _describe_missing(files: list[DriftedFile]) -> Iterator[str]:
+    """Yield a text for each missing file, or one for a folder that lacks many."""
+    folders: dict[str, list[str]] = {}
+    for file in files:
+        folders.setdefault(file.path.rpartition("/")[0], []).append(file.path)
+    for folder, paths in folders.items():
+        if len(paths) > SHOWN:
+            yield f"{len(paths)} files are missing in {folder}"
+        else:
+            yield from (f"{path} is missing" for path in paths)

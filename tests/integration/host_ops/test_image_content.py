@@ -1,0 +1,128 @@
+"""The real scripts compare a host with the list of what a built-in image installs, and repair it."""
+
+import os
+import shutil
+
+import pytest
+
+from sealcluster.core.image_content import FORWARDING, STATE, SYSCTL_FILE, KernelSetting
+from sealcluster.core.ops import RepairKernel, RestoreImageFiles
+from sealcluster.core.ports import FactsQuery
+from sealcluster.images.builtin.recipe import load_recipe
+from sshkit.ops import ROOT, do, done
+
+UNIT = "/etc/systemd/system/kubelet.service"
+FORWARD = "/proc/sys/net/ipv4/ip_forward"
+OWN_KERNEL = "/proc/sys/net/ipv4/neigh/default/gc_thresh1"
+COPIES = {
+    "/usr/bin/kubelet": ("kubelet", "bin/kubelet"),
+    UNIT: ("kubelet", "etc/kubelet.service"),
+    "/usr/bin/runc": ("cri", "cri/bin/runc"),
+    "/opt/cni/bin/bridge": ("cri", "cni/bin/bridge"),
+}
+
+
+def write(m1, files):
+    for path, text in files.items():
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text(text)
+        m1.file(path).chmod(0o755)
+
+
+@pytest.fixture
+def host(m1):
+    """A joined host as the scripts of a built-in image leave it. Its own Helm has stayed, and sealos' conntrack is gone."""
+    lists = {f"{STATE}/kubelet.files": f"/usr/bin/conntrack\n{SYSCTL_FILE}\n", f"{STATE}/cri.files": "/opt/containerd/lib/*\n"}
+    for target, (part, source) in COPIES.items():
+        write(m1, {target: source, f"{ROOT}/{source}": source})
+        lists[f"{STATE}/{part}.files"] += f"{target}\n"
+    write(m1, {**lists, f"{ROOT}/helm/helm": "helm", f"{ROOT}/scripts/files.sh": load_recipe().paths["scripts/files.sh"].read_text()})
+    write(m1, {"/var/lib/kubelet/kubeadm-flags.env": "", FORWARD: "1\n", SYSCTL_FILE: f"{FORWARDING} = 1\n"})
+    m1.box.tool("crictl", "#!/bin/sh\n")
+    m1.box.tool("systemd-detect-virt", "#!/bin/sh\nexit 1\n")
+    return m1
+
+
+async def content(m1):
+    return (await m1.port_.facts(FactsQuery(rootfs=ROOT))).content
+
+
+async def drifted(m1):
+    return {file.path: (file.missing, bool(file.source)) for file in (await content(m1)).files}
+
+
+async def forwarding(m1):
+    return next(setting for setting in (await content(m1)).settings if setting.name == FORWARDING)
+
+
+async def test_an_intact_host_has_no_drift_and_is_asked_once(host):
+    found = await content(host)
+    assert (found.listed, found.files, found.unloaded, host.port_.commands) == (True, (), (), 1)
+
+
+async def test_missing_and_broken_programs_are_restored_and_replaced_ones_stay(host):
+    shutil.rmtree(host.file("/opt/cni"))
+    host.file("/usr/bin/kubelet").chmod(0o644)
+    host.file(SYSCTL_FILE).unlink()
+    write(host, {"/usr/bin/runc": "that of a package", UNIT: "etc/kubelet.SERVICE"})
+    others = {"/usr/bin/runc": (False, True), UNIT: (False, True), SYSCTL_FILE: (True, False)}
+    assert await drifted(host) == {"/opt/cni/bin/bridge": (True, True), "/usr/bin/kubelet": (True, True), **others}
+    await done(host, RestoreImageFiles(ROOT, tuple(file for file in (await content(host)).files if file.source)))
+    assert await drifted(host) == others
+
+
+async def test_plugins_that_the_pod_network_has_replaced_are_no_drift(host):
+    write(host, {"/opt/cni/bin/bridge": "Calico's build of it"})
+    assert await drifted(host) == {}
+
+
+async def test_an_image_without_records_shows_only_the_kernel(host):
+    shutil.rmtree(host.file(STATE))
+    host.file("/usr/bin/runc").unlink()
+    found = await content(host)
+    assert (found.listed, found.files, (await forwarding(host)).value) == (False, (), 1)
+
+
+async def test_the_files_of_a_setting_come_in_the_order_of_the_boot(host):
+    files = {
+        "/etc/sysctl.conf": f"# {FORWARDING}=7\nnet/ipv4/ip_forward=0\n",
+        "/etc/sysctl.d/10-cloud.conf": "  -net.ipv4.conf.all.forwarding = 0\n",
+        "/etc/sysctl.d/50-masked.conf": "",
+        "/usr/lib/sysctl.d/50-masked.conf": f"{FORWARDING} = 0\n",
+        "/usr/lib/sysctl.d/zz.conf": f"{FORWARDING} = 0\n{FORWARDING} = 1\n{FORWARDING}_use_pmtu = 0\n",
+    }
+    write(host, {**files, FORWARD: "0\n"})
+    host.file("/etc/sysctl.d/99-sysctl.conf").symlink_to("../sysctl.conf")
+    order = (("/etc/sysctl.d/10-cloud.conf", 0), (SYSCTL_FILE, 1), ("/usr/lib/sysctl.d/zz.conf", 1), ("/etc/sysctl.conf", 0))
+    assert await forwarding(host) == KernelSetting(FORWARDING, 0, files=order)
+    await done(host, RepairKernel((), {FORWARDING: 1}, whole_kernel=False))
+    assert await forwarding(host) == KernelSetting(FORWARDING, 1, files=order)
+
+
+async def test_a_setting_that_cannot_be_written_is_seen_as_such(host, mount):
+    mount(host.file(FORWARD).parent, "-o", "bind,ro", host.file(FORWARD).parent)
+    assert not (await forwarding(host)).writable
+
+
+async def test_a_container_refuses_changes_of_the_whole_kernel(host):
+    write(host, {"/proc/sys/vm/max_map_count": "1\n"})
+    op = RepairKernel((), {"vm.max_map_count": 262144}, whole_kernel=True)
+    assert (await content(host)).shared_kernel
+    assert ((await do(host, op)).rc, host.file("/proc/sys/vm/max_map_count").read_text()) == (1, "1\n")
+    write(host, {OWN_KERNEL: "2048\n"})
+    await done(host, op)
+    assert host.file("/proc/sys/vm/max_map_count").read_text() == "262144\n"
+
+
+async def test_modules_are_seen_with_the_file_that_forbids_them_and_loaded(host):
+    release = os.uname().release
+    index = "kernel/fs/overlayfs/overlay.ko.xz:\nkernel/net/bridge/br_netfilter.ko: kernel/net/bridge/bridge.ko\n"
+    write(host, {f"/lib/modules/{release}/modules.dep": index, "/etc/modprobe.d/cis.conf": "install overlay /bin/true\n"})
+    assert (await content(host)).unloaded == (), "a container loads no modules"
+    write(host, {OWN_KERNEL: "2048\n"})
+    blocked = ("overlay", "/etc/modprobe.d/cis.conf")
+    assert (await content(host)).unloaded == (blocked, ("br_netfilter", ""))
+    host.box.tool("modprobe", f'#!/bin/sh\n[ "$1" != br_netfilter ] || mkdir -p {host.file("/sys/module/br_netfilter")}\n')
+    await done(host, RepairKernel(("br_netfilter",), {}, whole_kernel=True))
+    assert (await content(host)).unloaded == (blocked,)
+    assert "did not load it" in (await do(host, RepairKernel(("overlay",), {}, whole_kernel=True))).log

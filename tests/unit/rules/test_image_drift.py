@@ -1,0 +1,106 @@
+"""Which differences from the image's list are repaired, which are named, and which are nobody's business."""
+
+from dataclasses import replace
+
+import pytest
+
+from sealcluster.core.facts import JournalEntry
+from sealcluster.core.image_content import FORWARDING, SYSCTL_FILE, ContentFacts, DriftedFile, KernelSetting
+from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
+from sealcluster.rules.image_drift import (
+    CORRECT_FILE,
+    KEPT,
+    KERNEL_JOB,
+    NO_COPY,
+    READ_ONLY,
+    REPAIRED,
+    SUSPECT_SECONDS,
+    describe_unwatched,
+    image_drift,
+)
+from unit.core.views import journal, running_view
+
+INSTALLED = (ROOTFS_PARTS_JOB, ROOTFS_FILES_JOB, INIT_SCRIPT)
+MAPS, BRIDGE, THEIRS = "vm.max_map_count", "net.bridge.bridge-nf-call-iptables", "/etc/sysctl.d/theirs.conf"
+OUR_LIMIT, OUR_ONE = (SYSCTL_FILE, 262144), (SYSCTL_FILE, 1)
+
+
+def compare(*settings, steps=INSTALLED, repaired_ago=None, foreign=False, kubelet=None, **content):
+    view = running_view(1, 1)
+    view = replace(view, spec=view.spec.model_copy(update={"kubeadm": view.spec.kubeadm.model_copy(update={"kubelet": kubelet or {}})}))
+    host = view.hosts["w1"]
+    entries = {step: entry for step, entry in host.facts.journal.items() if step not in INSTALLED} | journal(*steps)
+    if repaired_ago is not None:
+        entries[KERNEL_JOB] = JournalEntry(KERNEL_JOB, "d", 1, "done", 0, view.clock_of(host) - repaired_ago)
+    facts = replace(host.facts, journal=entries, content=ContentFacts(**{"listed": True, "settings": settings, **content}))
+    return image_drift(view, replace(host, facts=facts, entry=replace(host.entry, foreign=foreign)))
+
+
+def outcomes(found):
+    return [outcome for _, outcome in found.findings]
+
+
+@pytest.mark.parametrize(
+    ("setting", "more", "written", "said"),
+    [
+        (KernelSetting(FORWARDING, 0), {}, 1, [REPAIRED]),
+        (KernelSetting(FORWARDING, 0), {"shared_kernel": True}, 1, [REPAIRED]),
+        (KernelSetting(FORWARDING, 0), {"listed": False}, 1, [REPAIRED]),
+        (KernelSetting(BRIDGE, 0), {"listed": False}, None, []),
+        (KernelSetting(FORWARDING, 0), {"foreign": True}, None, [KEPT]),
+        (KernelSetting(FORWARDING, 0, writable=False), {}, None, [READ_ONLY]),
+        (KernelSetting(FORWARDING, 1, files=(OUR_ONE, (THEIRS, 0))), {}, None, [CORRECT_FILE]),
+        (KernelSetting(FORWARDING, 1, files=((THEIRS, 0), OUR_ONE)), {}, None, []),
+        (KernelSetting(FORWARDING, 0, files=((THEIRS, 0), OUR_ONE)), {}, 1, [REPAIRED, CORRECT_FILE]),
+        (KernelSetting(FORWARDING, 1, files=((THEIRS, 0), OUR_ONE)), {"repaired_ago": 60}, None, [CORRECT_FILE]),
+        (KernelSetting(FORWARDING, 1, files=((THEIRS, 0), OUR_ONE)), {"repaired_ago": SUSPECT_SECONDS}, None, []),
+        (KernelSetting(MAPS, 65530, files=(OUR_LIMIT,)), {}, 262144, [REPAIRED]),
+        (KernelSetting(MAPS, 65530, files=(OUR_LIMIT,)), {"shared_kernel": True}, None, []),
+        (KernelSetting(MAPS, 65530, writable=False, files=(OUR_LIMIT,)), {}, None, []),
+        (KernelSetting(MAPS, 65530), {}, None, []),
+        (KernelSetting(MAPS, 999999, files=(OUR_LIMIT, (THEIRS, 999999))), {}, None, []),
+        (KernelSetting(MAPS, 1000, files=(OUR_LIMIT, (THEIRS, 1000))), {}, None, [KEPT]),
+        (KernelSetting("kernel.panic", 60, files=((SYSCTL_FILE, 10),)), {}, None, []),
+        (KernelSetting("kernel.panic", 60, files=((SYSCTL_FILE, 10),)), {"kubelet": {"protectKernelDefaults": True}}, 10, [REPAIRED]),
+    ],
+)
+def test_a_kernel_setting_is_written_only_where_that_helps(setting, more, written, said):
+    found = compare(setting, **more)
+    assert (found.settings.get(setting.name), outcomes(found)) == (written, said)
+    assert found.changes_whole_kernel is (written is not None and setting.name != FORWARDING)
+
+
+def test_a_module_is_loaded_unless_a_file_forbids_it():
+    found = compare(unloaded=(("br_netfilter", ""), ("overlay", "/etc/modprobe.d/cis.conf")))
+    assert found.modules == ["br_netfilter"]
+    assert found.findings[1] == ("/etc/modprobe.d/cis.conf keeps the kernel module overlay from loading", KEPT)
+
+
+PLUGINS = tuple(DriftedFile(f"/opt/cni/bin/{name}", "cri", True, f"/copy/{name}") for name in "abcd")
+OTHERS = (
+    DriftedFile(SYSCTL_FILE, "kubelet", True),
+    DriftedFile("/usr/bin/runc", "cri", False, "/copy/runc"),
+    DriftedFile("/usr/bin/registry", "registry", True, "/copy/registry"),
+)
+
+
+def test_only_missing_files_with_a_copy_are_restored():
+    found = compare(files=(*PLUGINS, *OTHERS))
+    assert found.files == list(PLUGINS)
+    assert found.findings == [
+        ("4 files are missing in /opt/cni/bin", REPAIRED),
+        (f"{SYSCTL_FILE} is missing", NO_COPY),
+        ("/usr/bin/runc is not the image's", KEPT),
+    ]
+
+
+def test_no_file_comes_from_an_image_whose_init_script_has_yet_to_run():
+    assert compare(files=PLUGINS, steps=(INIT_SCRIPT, ROOTFS_PARTS_JOB)).findings == []
+
+
+@pytest.mark.parametrize("listed", [False, True])
+def test_an_image_without_records_is_said_not_to_be_watched(listed):
+    view = running_view(1)
+    host = view.hosts["m1"]
+    facts = replace(host.facts, content=ContentFacts(listed, settings=(KernelSetting(FORWARDING, 1),)))
+    assert bool(describe_unwatched(replace(view, hosts={"m1": replace(host, facts=facts)}))) is not listed
