@@ -77,6 +77,15 @@ _MIRROR = f'version = 2\n{CRI}.registry.mirrors."docker.io"]\nendpoint = ["https
 _MIRROR_FILE = {"/etc/containerd/certs.d/docker.io/hosts.toml": '[host."https://mirror.example"]\n'}
 _LOGIN = f'version = 2\n{CRI}.registry.configs."harbor.example".auth]\npassword = "canary"\n'
 _GPU = f'version = 2\n{CRI}.containerd]\ndefault_runtime_name = "gpu"\n{CRI}.containerd.runtimes.gpu]\nruntime_type = "io.containerd.runc.v2"\n'
+_GPU += "options.SystemdCgroup = true\n"
+_RUNC = f'{CRI}.containerd.runtimes.runc.options]\nBinaryName = "/usr/local/sbin/runc"\n'
+_KERNEL = {
+    "/etc/sysctl.d/99-kubernetes.conf": "net.ipv4.ip_forward=1\nvm.nr_hugepages = 1024\nvm.max_map_count = 999999\nfs.inotify.max_user_watches=9\n",
+    "/etc/modules-load.d/kubernetes.conf": "# storage\nbr_netfilter\ndm-crypt\n",
+}
+_OWN_KERNEL = {path.replace("kubernetes", "local"): text for path, text in _KERNEL.items()}
+_MOUNT = "[Unit]\nRequiresMountsFor=/data\n"
+_NETWORK_MANAGER = "/etc/NetworkManager/conf.d/90-kubernetes.conf"
 _DEBIAN = f'version = 2\n{CRI}.cni]\nbin_dir = "/usr/lib/cni"\n'
 _PROXY = 'Environment="HTTPS_PROXY=http://ops:canary@proxy.example:3128"'
 
@@ -136,6 +145,7 @@ HOSTS = {
         {
             "containerd/containerd.default_runtime_name": ("conf.d/NAME.toml", {"/etc/containerd/conf.d/gpu.toml": _GPU}),
             "containerd/containerd.runtimes.gpu.runtime_type": ("conf.d/NAME.toml", {}),
+            "containerd/containerd.runtimes.gpu.options.SystemdCgroup": ("conf.d/NAME.toml", {}),
             "containerd/registry.configs.harbor.example.auth.password": ("conf.d/NAME.toml", {"/etc/containerd/conf.d/login.toml": _LOGIN}),
         },
     ),
@@ -147,6 +157,37 @@ HOSTS = {
                 {**_MIRROR_FILE, "/etc/containerd/conf.d/mirrors.toml": None},
             )
         },
+    ),
+    "cgroupfs as a flag": ForeignHost(
+        {"/etc/default/kubelet": "KUBELET_EXTRA_ARGS=--cgroup-driver=cgroupfs\n"},
+        {"kubelet/--cgroup-driver": ("migrate", {"/etc/default/kubelet": None})},
+    ),
+    "pods in the cgroups of cgroupfs": ForeignHost(
+        {"/sys/fs/cgroup/kubepods": ""}, {"kubelet/cgroups": ("migrate", {"/sys/fs/cgroup/kubepods.slice": ""})}
+    ),
+    "runc as containerd's guide installs it": ForeignHost({CONTAINERD: _RUNC}),
+    "that runc in a drop-in": ForeignHost(
+        {"/etc/containerd/conf.d/runc.toml": _RUNC},
+        {"programs/containerd.containerd.runtimes.runc.options.BinaryName": ("remove", {"/etc/containerd/conf.d/runc.toml": None})},
+    ),
+    "a pause image in a drop-in": ForeignHost(
+        {"/etc/containerd/conf.d/pause.toml": f'{CRI}]\nsandbox_image = "mirror.example/pause:3.9"\n'},
+        {"containerd/conf.d/sandbox_image": ("delete it", {"/etc/containerd/conf.d/pause.toml": None})},
+    ),
+    "its own kernel settings at the image's paths": ForeignHost(
+        _KERNEL,
+        {
+            "sysctl/vm.nr_hugepages": ("a file of your own", _OWN_KERNEL),
+            "sysctl/vm.max_map_count": ("a file of your own", {}),
+            "modules/dm_crypt": ("a file of your own", {}),
+        },
+    ),
+    "another file at a path of the image": ForeignHost(
+        {_NETWORK_MANAGER: "[keyfile]\n"}, {f"files{_NETWORK_MANAGER}": ("another name", {_NETWORK_MANAGER: None})}
+    ),
+    "a unit that waits for a disk": ForeignHost(
+        {f"{UNITS}/containerd.service": f"{_MOUNT}[Service]\nExecStartPre=-/sbin/modprobe overlay\nExecStart=/usr/bin/containerd\n"},
+        {"containerd/unit.RequiresMountsFor": ("a drop-in of its own", {f"{UNITS}/containerd.service.d/20-local.conf": _MOUNT})},
     ),
     "Docker's package": ForeignHost(
         stops={"packages/removal": ("remove the package", {})}, packages={"kubelet": "", "containerd.io": "", "docker-ce": "containerd.io"}

@@ -38,6 +38,14 @@ def shown(value: object) -> str:
     return re.sub(r"(?<=://)[^/\s]+(?=@)", HIDDEN, text)[:200]
 
 
+def addresses_in(text: str) -> set[str]:
+    """Return ``name:port`` of each URL in a text, and of each name with a port. Logins in URLs are left out."""
+    text = re.sub(r"(?<=://)[^/\s]+@", "", text.lower())
+    with_port = re.findall(r"(?<![-.\w])([a-z][-.a-z0-9]{0,252}:[0-9]{1,5})(?![-.\w])", text)
+    without = re.findall(r"\b(https?)://([a-z][-.a-z0-9]{0,252})(?![-.:\w])", text)
+    return {*with_port, *(f"{name}:{443 if scheme == 'https' else 80}" for scheme, name in without)}
+
+
 @dataclass(frozen=True, slots=True)
 class ForeignNode:
     """A Node, as its kubelet reports it."""
@@ -70,9 +78,15 @@ class HostInspection:
     """Packages, timers and files of other tools that manage Kubernetes here."""
     obstacles: tuple[str, ...] = ()
     """Paths that a built-in image cannot live with."""
+    registry_files: tuple[str, ...] = ()
+    """Files that the image would replace if the host got the cluster's registry."""
     runtime: Runtime = field(default_factory=Runtime)
+    cri_drop_ins: tuple[str, ...] = ()
+    """Files in containerd's conf.d that have a section of the CRI plugin."""
+    addresses: frozenset[str] = frozenset()
+    """``name:port`` of the servers that the settings of kubelet and containerd name."""
     changes: tuple[Change, ...] = ()
-    """What a built-in image would change in the units, in containerd's settings and among the packages."""
+    """What a built-in image would change in the units, in the settings of containerd and of the kernel, and among the packages."""
     carried_flags: tuple[str, ...] = ()
     """Flags that the kubelet would lose with its former unit, and that the conversion carries over."""
     kubelet_config: str = field(default="", repr=False)

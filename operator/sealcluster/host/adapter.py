@@ -91,7 +91,7 @@ class SshHost:
     async def inspect(self) -> HostInspection:
         """Describe a host of a foreign cluster; changes nothing on the host."""
         mark, doing = nonce(), "looking at the cluster"
-        facts = await self.facts(FactsQuery(etcd=True, certificates=True))
+        facts = await self.facts(FactsQuery(etcd=True, certificates=True, preflight=True))
         output = await self._connection.execute(inspection_script(self._layout, mark), within=2 * FACTS_TIMEOUT, doing=doing)
         try:
             return parse_inspection(output.stdout[:FACTS_LIMIT], mark, facts)

@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.image_content import FILES, REGISTRY_PART
 from sealcluster.core.inspection import Change, ForeignNode, HostInspection, shown
 from sealcluster.core.key_files import OWN_FILES
-from sealcluster.host.forecast import Forecast
+from sealcluster.host.forecast import IN_THE_WAY, Forecast
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
 from sealcluster.host.services import DIRECTORIES
@@ -21,7 +22,9 @@ _NODE = re.compile(
 
 def inspection_script(layout: Layout, mark: str) -> str:
     """The whole script."""
-    return program("inspect", {"R": layout.prefix, "N": mark, "KEYS": OWN_FILES, "UNIT_DIRECTORIES": DIRECTORIES})
+    of_the_registry = [item.target for item in FILES if item.part == REGISTRY_PART]
+    paths = {"KEYS": OWN_FILES, "UNIT_DIRECTORIES": DIRECTORIES, "IN_THE_WAY": IN_THE_WAY, "OF_THE_REGISTRY": of_the_registry}
+    return program("inspect", {"R": layout.prefix, "N": mark, **paths})
 
 
 def parse_inspection(output: bytes, mark: str, facts: HostFacts) -> HostInspection:
@@ -40,7 +43,16 @@ def parse_inspection(output: bytes, mark: str, facts: HostFacts) -> HostInspecti
     api = certificates.get("apiserver")
     registry = "".join(lines("registry", f"{_NAME}:[0-9]{{1,5}}")[:1])
     files = titled("file")
-    forecast = Forecast(files, lines("removed", "/.+"), lines("kubelet", ".+"), found.get("containerd-defaults", ""), registry)
+    forecast = Forecast(
+        files,
+        removed=lines("removed", "/.+"),
+        kubelet=lines("kubelet", ".+"),
+        defaults=found.get("containerd-defaults", ""),
+        sealos_registry=registry,
+        containerd=lines("containerd", ".+"),
+        info=found.get("containerd-info", ""),
+        cgroups=lines("cgroups", "/.+"),
+    )
     refused = " ".join(found.get("purge-refused", "").split())
     packages = (Change("packages/removal", obstacle=shown(refused)),) if refused else ()
     return HostInspection(
@@ -48,7 +60,10 @@ def parse_inspection(output: bytes, mark: str, facts: HostFacts) -> HostInspecti
         authority=found.get("authority", "")[:64],
         others=lines("others", r"[-./\w]{1,100}")[:20],
         obstacles=lines("obstacles", r"[-./\w]{1,100}")[:20],
+        registry_files=lines("registry-files", r"[-./\w]{1,100}")[:20],
         runtime=forecast.runtime(),
+        cri_drop_ins=forecast.cri_drop_ins(),
+        addresses=forecast.addresses(),
         changes=(*forecast.changes(), *packages),
         carried_flags=forecast.carried_flags,
         kubelet_config=files.get("/var/lib/kubelet/config.yaml", ""),

@@ -15,6 +15,8 @@ DIRECTORIES = (
     "/lib/systemd/system",
 )
 """Of two files with one name, the one in the earlier directory counts."""
+_OF_UNITS = ("After", "Before", "Wants", "Requires", "WantedBy")
+"""Directives whose values are lists of units."""
 _VARIABLE = re.compile(r"\$\{?(\w+)\}?")
 
 
@@ -44,6 +46,15 @@ def service(files: Mapping[str, str], name: str) -> Service:
     expanded = _VARIABLE.sub(lambda found: variables.get(found[1], ""), command)
     used = set(_VARIABLE.findall(command))
     return Service(tuple(_words(expanded)), {key: value for key, value in variables.items() if key not in used})
+
+
+def directives(files: Mapping[str, str], name: str) -> dict[str, list[str]]:
+    """Return the values of each directive of a service, in the order in which systemd reads them."""
+    found: dict[str, list[str]] = {}
+    for key, value in (setting for path in _unit_files(files, name) for setting in _assignments(files[path])):
+        values = value.split() if key in _OF_UNITS else [value]
+        found[key] = [*found.get(key, ()), *values] if value else []
+    return found
 
 
 def variables_in(text: str) -> dict[str, str]:

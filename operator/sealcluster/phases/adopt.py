@@ -36,7 +36,7 @@ from sealcluster.phases.steps.conversion import prepare
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
 from sealcluster.rules import waits
-from sealcluster.rules.adoption.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare
+from sealcluster.rules.adoption.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare, replacement_problems
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 from sealcluster.rules.disruption import max_unavailable
 from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB
@@ -130,7 +130,9 @@ class Adopt(Phase):
         return bool(running_job(host, PREPARE_JOB)) or self.key(host.name, PREPARE) in view.running_keys
 
     def _problems(self, view: ClusterView) -> Iterator[Problem]:
-        """Yield the problems with the keys and certificate authorities of an adopted cluster."""
+        """Yield the problems with the keys and certificate authorities of an adopted cluster, and with its conversion."""
+        if view.spec.images:
+            yield from replacement_problems(view, self.name)
         for annotation in (ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION):
             if requested(view, annotation):
                 text = f"{annotation}: SealCluster does not replace the keys of an adopted cluster"

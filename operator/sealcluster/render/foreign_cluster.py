@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.flags import Flags, parse_flags
-from sealcluster.core.inspection import COMPONENTS, HostInspection
+from sealcluster.core.inspection import COMPONENTS, HostInspection, addresses_in
 from sealcluster.readers import yaml_reader
+from sealcluster.render.clusterfile import generated
 from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments
@@ -31,6 +32,13 @@ _AUTHORITY_VOLUMES = (
     "usr-share-ca-certificates",
 )
 _LARGEST = 1 << 20
+_ONLY_NAMES = ("service-account-issuer", "service-account-jwks-uri", "api-audiences")
+"""Flags of the API server with URLs to which it never connects."""
+_ANY_ADDRESS = "0.0.0.0"  # nosec B104  # a value to recognise
+_OF_SEALOS = {"healthzBindAddress": _ANY_ADDRESS, "evictionHard.imagefs.available": "10%"}
+"""Values that sealos gives every kubelet, and that are neither the kubelet's defaults nor SealCluster's."""
+KUBE_PROXY_DEFAULTS: generated.Defaults = {**generated.KUBE_PROXY, "metricsBindAddress": ("127.0.0.1:10249", "")}
+"""Values that nobody has chosen. Whoever has opened the port of the metrics, somebody may read them there."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,19 +151,51 @@ def names_a_host(name: str, inspection: HostInspection) -> bool:
     )
 
 
+def other_ports(name: str, port: int, hosts: Iterable[HostInspection]) -> list[str]:
+    """Return the ports besides that of the API at which the settings of these hosts use a DNS name."""
+    addresses: set[str] = set()
+    for inspection in hosts:
+        addresses |= inspection.addresses
+        for pod in inspection.manifests:
+            flags = StaticPod.read(inspection.manifests, pod).flags
+            addresses |= addresses_in(" ".join(value for flag in flags if flag not in _ONLY_NAMES for value in flags[flag]))
+    return sorted({address.rpartition(":")[2] for address in addresses if address.startswith(f"{name}:")} - {str(port)})
+
+
+def kubelet_defaults(inspection: HostInspection) -> generated.Defaults:
+    """Return the values of the kubelet's configuration that nobody has chosen. Without sealos, its values are a choice."""
+    if inspection.registry:
+        return generated.KUBELET
+    choices = {name: tuple(usual for usual in generated.KUBELET[name] if usual != value) for name, value in _OF_SEALOS.items()}
+    return {**generated.KUBELET, **choices}
+
+
+def _keep_choices(kubeadm: Document, key: str, document: Document, defaults: generated.Defaults) -> None:
+    """Put the settings back into `spec.kubeadm` that only look as if sealos had generated them."""
+    of_sealos = generated.changed_settings(document, generated.KUBELET if key == "kubelet" else generated.KUBE_PROXY)
+    for name, value in generated.changed_settings(document, defaults).items():
+        # Thresholds of eviction that are left out do not keep their defaults.
+        if value != of_sealos.get(name):
+            kubeadm.setdefault(key, {})[name] = document[name]
+
+
 def settings(control_plane: Sequence[HostInspection], hosts: Sequence[HostInspection], names: Sequence[str]) -> Document:
     """The parts of a spec that do not concern single hosts. `names`: those that every API server's certificate has. Raises FieldError."""
     first = control_plane[0]
     kubelet, proxy = (without_unset(stored(first, name)) for name in ("kubelet", "kubeProxy"))
     documents = KubeadmDocuments(cluster=without_unset(_for_all_hosts(control_plane)), kubelet=kubelet, kube_proxy=proxy)
     sections = split_documents(documents, Surroundings("the stored configuration", (), (), ("SystemdCgroup = false",)))
+    _keep_choices(sections.kubeadm, "kubelet", kubelet, kubelet_defaults(first))
+    _keep_choices(sections.kubeadm, "kubeProxy", proxy, KUBE_PROXY_DEFAULTS)
     sections.network.setdefault("proxyMode", "iptables")
     if kubelet.get("clusterDNS") and any("clusterDNS" in note for note in sections.notes):
         sections.kubeadm.setdefault("kubelet", {})["clusterDNS"] = kubelet["clusterDNS"]
     port = StaticPod.read(first.manifests, "kube-apiserver").flags.get("secure-port", ("6443",))[-1]
     # Hosts point the domain to themselves, which must not happen to the name of a load balancer or of a host.
     is_of_balancer = str(sections.endpoint.pop("port", port)) != port
-    if is_of_balancer or names_a_host(sections.endpoint.get("domain", ""), first):
+    name = sections.endpoint.get("domain", "")
+    is_shared = bool(name) and port.isdecimal() and bool(other_ports(name, int(port), hosts))
+    if is_of_balancer or is_shared or names_a_host(name, first):
         del sections.endpoint["domain"]
     if port.isdecimal() and port != "6443":
         sections.endpoint["port"] = int(port)

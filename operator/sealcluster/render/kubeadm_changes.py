@@ -21,12 +21,11 @@ _CLUSTER: generated.Defaults = {
     "apiServer.timeoutForControlPlane": ("4m0s",),
 }
 _KUBELET: generated.Defaults = {
-    **generated.KUBELET,
     "staticPodPath": ("/etc/kubernetes/manifests",),
     "resolvConf": ("/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"),
     "containerRuntimeEndpoint": ("unix:///run/containerd/containerd.sock", "unix:///var/run/containerd/containerd.sock"),
 }
-_KUBE_PROXY: generated.Defaults = {**generated.KUBE_PROXY, "clientConnection.kubeconfig": ("/var/lib/kube-proxy/kubeconfig.conf",)}
+_KUBE_PROXY: generated.Defaults = {**foreign.KUBE_PROXY_DEFAULTS, "clientConnection.kubeconfig": ("/var/lib/kube-proxy/kubeconfig.conf",)}
 """Values that nobody has chosen: kubeadm or sealos writes them by itself."""
 _NOT_SETTINGS = ("apiVersion", "kind", "extraArgs", "extraVolumes", "certSANs", "serverCertSANs", "peerCertSANs")
 """Fields that are not compared as such. Flags and volumes show in the static pods, and renewals keep all names."""
@@ -67,7 +66,7 @@ def kubelet_changes(inspection: HostInspection, shared: Document, then: Document
     own, common = _leaves(now), _leaves(shared or now)
     chosen = {name: value for name, value in _leaves(then.inputs.user_documents.kubelet).items() if own.get(name) == common.get(name)}
     chosen.pop("cgroupDriver", None)  # it must be that of the image's containerd
-    yield from _changes("kubelet", now, then.kubelet, chosen, _KUBELET)
+    yield from _changes("kubelet", now, then.kubelet, chosen, {**foreign.kubelet_defaults(inspection), **_KUBELET})
 
 
 def pod_changes(inspection: HostInspection, control_plane: Sequence[HostInspection], then: Documents) -> Iterator[Change]:

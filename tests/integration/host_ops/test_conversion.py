@@ -1,11 +1,13 @@
 """The real scripts look at hosts of other tools, and convert them. The comparison says beforehand what will happen."""
 
+import json
 import shutil
 import subprocess
 from dataclasses import replace
 
 import pytest
 
+from sealcluster.core.inspection import Runtime
 from sealcluster.core.ops import MoveHost, PrepareConversion, PrepareRestore, RunScript
 from sealcluster.host.services import service
 from sealcluster.images.builtin.recipe import load_recipe
@@ -120,6 +122,15 @@ async def test_the_flags_of_the_kubelet_that_runs_count_and_not_those_of_its_edi
     command = service(USUAL, "kubelet").command
     write(m1, {"/proc/77/comm": "kubelet\n", "/proc/77/cmdline": "\0".join((*command, "--max-pods=200"))})
     assert (await compare(m1))[0].carried_flags == ("--max-pods=200",)
+
+
+async def test_the_containerd_that_runs_is_asked_for_its_settings(m1):
+    set_up(m1, ForeignHost())
+    info = {"config": {"containerdRootDir": "/data", "containerd": {"snapshotter": "zfs"}, "cni": {"binDir": "/usr/lib/cni"}}}
+    m1.box.tool("crictl", f"#!/bin/sh\necho '{json.dumps(info)}'\n")
+    write(m1, {"/proc/78/comm": "containerd\n", "/proc/78/cmdline": "/usr/bin/containerd\0--state=/run/other"})
+    look, stops = await compare(m1)
+    assert (look.runtime, sorted(stops)) == (Runtime("/data", "zfs"), ["containerd/--state", "containerd/cni.bin_dir"])
 
 
 async def test_a_converted_host_moves_although_its_administrator_has_given_the_address(m1):

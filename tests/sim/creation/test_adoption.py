@@ -1,12 +1,15 @@
 """A cluster that another tool has made: adopted, looked after, given back, or converted."""
 
+from dataclasses import replace
+
 import pytest
 
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
+from sealcluster.host.forecast import DROP_INS
 from sim.etcd.common import command_in
 from sim.simulate import cluster, rows, simulate
-from sim.updates.common import Watch, versions
+from sim.updates.common import Watch, images, push, versions
 from simulator import scenarios
 from simulator.fake_management import FakeManagement
 from simulator.model import foreign
@@ -205,3 +208,41 @@ def test_records_from_before_a_conversion_do_not_mistake_our_registry_for_anothe
         await sim.apply(spec, 900, annotations=command_in(report.assessment.blocked.message) if report.blocked else {})
 
     simulate(cluster("m1"), scenario)
+
+
+def give_a_drop_in(machine):
+    machine.former_files[f"{DROP_INS}gpu.toml"] = '[plugins."io.containerd.grpc.v1.cri"]\nenable_cdi = true\n'
+
+
+def make_read_only(machine):
+    machine.hardware = replace(machine.hardware, read_only=frozenset({"/usr/bin"}))
+
+
+@pytest.mark.parametrize(("change", "said"), [(give_a_drop_in, "drop-ins/gpu.toml"), (make_read_only, "cannot write to /usr/bin")])
+def test_what_would_fail_on_a_host_stops_the_conversion_before_it_begins(change, said):
+    async def scenario(sim):
+        push(sim, "v1.29.4")
+        await adopt(sim, "m1")
+        await sim.settled()
+        change(sim.machine("m1"))
+        sim.submit(with_names(adopted("m1", images=[{"name": "kubernetes", "ref": "kubernetes:v1.29.4"}])))
+        report = await sim.until(lambda r: r.blocked)
+        assert said in report.problems[0].message
+        assert not report.view.state.converted
+        await sim.apply(with_names(adopted("m1")))
+
+    simulate(cluster("m1", images=images("v1.29.4")), scenario)
+
+
+def test_a_control_plane_host_is_replaced_after_the_conversion_and_not_with_it():
+    async def scenario(sim):
+        await adopt(sim, "m1", "m2")
+        await sim.settled()
+        sim.submit(with_names(adopted("m1", "m3", images=BUILT_IN)))
+        (problem,) = (await sim.until(lambda r: r.blocked)).problems
+        assert "put m2 back into spec.hosts" in problem.remedy
+        await sim.apply(with_names(adopted("m1", "m2", "m3", images=BUILT_IN)))
+        await sim.apply(with_names(adopted("m1", "m3", images=BUILT_IN)))
+        assert sim.voters() == ["m1", "m3"]
+
+    simulate(cluster("m1", "m2"), scenario)

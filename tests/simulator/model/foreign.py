@@ -52,6 +52,7 @@ def inspect(model: Model, machine: Machine, facts: HostFacts) -> HostInspection:
         (Change("packages/removal", obstacle=f"{machine.needs_containerd} depends on containerd.io"),) if machine.needs_containerd else ()
     )
     host = HostInspection(facts, authority, changes=(*forecast.changes(), *packages), carried_flags=forecast.carried_flags)
+    host = replace(host, cri_drop_ins=forecast.cri_drop_ins(), addresses=forecast.addresses())
     if kube is None or "kube-apiserver.yaml" not in facts.manifests:
         return host
     model.control_planes.sync_nodes(kube, model.now())

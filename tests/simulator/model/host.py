@@ -151,7 +151,7 @@ class ModelHost:
 
     async def inspect(self) -> HostInspection:
         """Describe a host of a foreign cluster."""
-        facts = await self.facts(FactsQuery(etcd=True, certificates=True))
+        facts = await self.facts(FactsQuery(etcd=True, certificates=True, preflight=True))
         return foreign.inspect(self.model, await self._connect("facts"), facts)
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:

@@ -12,9 +12,11 @@ from dataclasses import replace
 from sealcluster.api import ACCEPT_ANNOTATION, Network, Reason
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.digest import digest
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.needs import needs_of
 from sealcluster.core.ops import Job, PrepareConversion
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
@@ -23,13 +25,17 @@ from sealcluster.render.foreign_cluster import section, stored
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.differences import Target
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, report_line
+from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_image, balancer_written
+from sealcluster.rules.preflight.checks import check_cgroups
+from sealcluster.rules.preflight.disk import MIN_FREE_MIB
 from sealcluster.rules.preflight.report_line import Check
+from sealcluster.rules.removal_guards import replacement_guard
 
 PREPARE_JOB = "prepare-conversion"
 _ADD_ONS = ("kube-proxy", "coredns/coredns", "pause")
@@ -49,6 +55,8 @@ def obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
         yield report_line("networks", "the pod network is unknown", remedy)
     yield from host_obstacles(view, cluster)
     yield from _check_registry(view, cluster)
+    for name, inspection in cluster.hosts.items():
+        yield from _check_needs(view, view.hosts[name], inspection.facts)
 
 
 def host_obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
@@ -96,6 +104,23 @@ def _check_runtime(view: ClusterView, host: HostView, inspection: HostInspection
         yield report_line("runtime", failure, f"set {variable}: {current} in the host's env", host=host.name)
 
 
+def _check_needs(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the image can be installed on the host, which has never passed preflight."""
+    yield from check_cgroups(view, host, facts)
+    if missing := sorted(needs_of(tuple(view.desired_images(host))).commands & facts.tools_missing):
+        yield report_line("commands", f"the image needs {', '.join(missing)}", "install what is missing", host=host.name)
+    if facts.read_only:
+        failure = f"the image cannot write to {', '.join(sorted(facts.read_only))}"
+        yield report_line("paths", failure, "make these directories writable", host=host.name)
+    if facts.noexec:
+        failure = f"the image's programs cannot run in {', '.join(facts.noexec)}"
+        yield report_line("paths", failure, "mount these directories without noexec", host=host.name)
+    disk = facts.disks.get("/var/lib")
+    if disk is not None and disk.free < MIN_FREE_MIB:
+        failure = f"{disk.free} MiB are free below /var/lib, and {MIN_FREE_MIB} are needed"
+        yield report_line("disk", failure, "free or add disk space below /var/lib", host=host.name)
+
+
 def _check_registry(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
     """Check that the cluster's registry goes where the other tool has its own, or else to a host with a free port."""
     serving = [name for name, inspection in cluster.hosts.items() if inspection.serves_registry]
@@ -108,6 +133,10 @@ def _check_registry(view: ClusterView, cluster: ForeignCluster) -> Iterator[Chec
             continue
         if host.done(REGISTRY_JOB):
             continue  # the records are older than the conversion, and the registry is ours
+        inspection = cluster.hosts.get(host.name)
+        if inspection is not None and inspection.registry_files and REGISTRY_JOB not in inspection.facts.journal:
+            failure = f"the cluster's registry would replace {', '.join(inspection.registry_files)}"
+            yield report_line("registry", failure, "give the role registry to another host", host=host.name)
         if host.facts is not None and port in host.facts.listening:
             failure = f"port {port} is in use, which the cluster's registry needs"
             yield report_line("registry", failure, "free it, or give the role registry to another host", host=host.name)
@@ -191,6 +220,21 @@ def _load_balancer_is_ready(view: ClusterView, host: HostView) -> bool:
     if host.is_control_plane or balancer(view, host) == EXTERNAL:
         return True
     return balancer_written(view, host) and balancer_answers(view, host)
+
+
+def replacement_problems(view: ClusterView, phase: str) -> Iterator[Problem]:
+    """Yield a problem for each control-plane host of an adopted cluster that waits for a new machine to replace it.
+
+    That machine joins only after the conversion, which in turn waits until the host has left.
+    """
+    for host in view.leaving:
+        drain_has_begun = host.entry is not None and host.entry.leaving and cordoned(view, host)
+        guard = None if drain_has_begun else replacement_guard(view, host)
+        if guard is None or view.node(view.hosts[guard.host]) is not None:
+            continue
+        text = f"{host.name} cannot be replaced in the edit that begins the conversion, because {guard.host} can join only after it"
+        remedy = f"put {host.name} back into spec.hosts, and remove it once the cluster is converted"
+        yield Problem(Reason.ADOPTION_REFUSED, text, phase=phase, remedy=remedy, cluster=True)
 
 
 def undo_refused_problem(phase: str = "") -> Problem:

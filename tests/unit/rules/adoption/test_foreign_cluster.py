@@ -15,6 +15,7 @@ from sealcluster.core.inspection import COMPONENTS, Change, ForeignNode, HostIns
 from sealcluster.core.key_files import OWN_FILES
 from sealcluster.host.forecast import CONTAINERD, Forecast
 from sealcluster.host.inspection import parse_inspection
+from sealcluster.render.clusterfile import generated
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments
 from sealcluster.rules.adoption.differences import Outcome, Target
@@ -208,6 +209,48 @@ def test_a_difference_is_accepted_by_its_name_unless_it_is_fatal():
     assert stops(found, "m2=*, kube-scheduler/*") == [fatal, other]
     assert [stops(found, accepted) for accepted in (other, f"m1={other}", "*")] == [[fatal]] * 3
     assert stops(found, other, cluster={"etcd": {"local": {"dataDir": "/elsewhere"}}}) == [fatal]
+
+
+@pytest.mark.parametrize("flag", ["encryption-provider-config", "etcd-prefix", "service-account-key-file", "of-a-later-version"])
+def test_only_what_is_known_to_be_harmless_can_be_accepted(flag):
+    found = cluster(api_server=pod(f"--{flag}=x", "--v=4"))
+    assert stops(found, "*") == [f"kube-apiserver/--{flag}"]
+    offered = [each.change.name for each in found.differences(cluster()._own_target()) if "to accept" in each.remedy]
+    assert offered == ["kube-apiserver/--v"]
+
+
+GENERATED = {"bindAddress": "0.0.0.0", "bindAddressHardFail": False, "enableProfiling": False, "oomScoreAdj": -999}
+GENERATED |= {"iptables": {"masqueradeAll": False}, "ipvs": {"strictARP": False}, "nftables": {"masqueradeAll": False}}
+GENERATED |= {"logging": {"flushFrequency": 0, "verbosity": 0}, "winkernel": {"enableDSR": False, "forwardHealthCheckVip": False}}
+
+
+def test_open_metrics_of_kube_proxy_stay_open():
+    found = cluster(**with_proxy(yaml.safe_dump({**GENERATED, "metricsBindAddress": "0.0.0.0:10249"})))
+    assert found.settings()["kubeadm"] == {"kubeProxy": {"metricsBindAddress": "0.0.0.0:10249"}}
+    assert (found.obstacles(), stops(found)) == ([], ["kube-proxy/metricsBindAddress"])
+
+
+def test_a_value_of_sealos_is_a_choice_in_a_cluster_of_kubeadm():
+    plain = {name: values[0] for name, values in generated.KUBELET.items() if "." not in name}
+    documents = {"cluster": yaml.safe_dump(STORED), "kubelet": yaml.safe_dump(plain)}
+    assert cluster(documents=documents).settings()["kubeadm"] == {"kubelet": {"healthzBindAddress": "0.0.0.0"}}
+    assert stops(cluster(documents=documents)) == ["kubelet/healthzBindAddress"]
+    assert stops(cluster(documents=documents, registry="sealos.hub:5000")) == []
+
+
+@pytest.mark.parametrize(
+    ("flag", "file", "is_shared"),
+    [
+        ("--oidc-issuer-url=https://api.example:5556/dex", "", True),
+        ("--oidc-issuer-url=https://api.example/dex", "", True),
+        ("--v=1", 'server = "http://me:secret@api.example:5000"', True),
+        ("--service-account-issuer=https://api.example", "NO_PROXY=api.example https://api.example:6443 my.api.example:80", False),
+    ],
+)
+def test_a_name_that_also_has_other_services_does_not_become_that_of_the_control_plane(flag, file, is_shared):
+    found = cluster(api_server=pod(flag), addresses=Forecast({"/etc/default/kubelet": file}).addresses())
+    assert ("domain" not in found.settings()["endpoint"], "names/api.example" in stops(found)) == (is_shared, is_shared)
+    assert "secret" not in str(found.first.addresses)
 
 
 def test_no_setting_of_one_host_becomes_one_of_all():

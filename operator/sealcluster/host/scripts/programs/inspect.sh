@@ -1,6 +1,6 @@
 # Describes a host of a cluster that another tool has made. It changes nothing, and prints no key.
 # Uses: base foreign
-# Inputs: R N KEYS UNIT_DIRECTORIES
+# Inputs: R N KEYS UNIT_DIRECTORIES IN_THE_WAY OF_THE_REGISTRY
 etc=$R/etc/kubernetes
 pods='etcd kube-apiserver kube-controller-manager kube-scheduler'
 
@@ -16,6 +16,22 @@ stored() {
 # show <file>: nothing if the host lacks it.
 show() {
 	[ ! -f "$1" ] || { section "file ${1#"$R"}" && head -c 65536 "$1"; }
+}
+
+# existing <paths>: prints those that the host has.
+existing() {
+	for path; do
+		[ ! -e "$R$path" ] || printf '%s\n' "$path"
+	done
+}
+
+# command_of <program>: prints the words with which it runs.
+command_of() {
+	# shellcheck disable=SC2013 # these paths are words
+	for file in $(grep -l -s -x "$1" "$R"/proc/[0-9]*/comm); do
+		# A container may run one of its own.
+		[ "$(readlink "${file%comm}ns/pid")" != "$(readlink "$R/proc/1/ns/pid")" ] || { tr '\000' '\n' <"${file%comm}cmdline" && break; }
+	done 2>/dev/null
 }
 
 # In a mount namespace of its own, kubeadm writes the static pods into memory.
@@ -41,13 +57,15 @@ foreign_packages
 for timer in $foreign_timers; do
 	! unit_exists "$timer" || printf '%s\n' "$timer"
 done
-for path in /root/.sealos /usr/bin/image-cri-shim /etc/kubernetes/manifests/kube-sealos-lvscare.yaml /etc/kubekey; do
-	[ ! -e "$R$path" ] || printf '%s\n' "$path"
-done
+existing /root/.sealos /usr/bin/image-cri-shim /etc/kubernetes/manifests/kube-sealos-lvscare.yaml /etc/kubekey
 section obstacles
-for path in /var/run/docker.sock /etc/containerd/certs.d/_default; do
-	[ ! -e "$R$path" ] || printf '%s\n' "$path"
-done
+# shellcheck disable=SC2086 # the paths are words
+existing /var/run/docker.sock /etc/containerd/certs.d/_default $IN_THE_WAY
+section registry-files
+# shellcheck disable=SC2086 # the paths are words
+existing $OF_THE_REGISTRY
+section cgroups
+existing /sys/fs/cgroup/kubepods /sys/fs/cgroup/kubepods.slice /sys/fs/cgroup/memory/kubepods /sys/fs/cgroup/memory/kubepods.slice
 for directory in $UNIT_DIRECTORIES; do
 	for file in "$R$directory"/kubelet.service "$R$directory"/containerd.service "$R$directory"/kubelet.service.d/*.conf \
 		"$R$directory"/containerd.service.d/*.conf; do
@@ -56,15 +74,17 @@ for directory in $UNIT_DIRECTORIES; do
 	done
 done
 for file in "$R/var/lib/kubelet/kubeadm-flags.env" "$R/var/lib/kubelet/config.yaml" "$R/etc/default/kubelet" "$R/etc/sysconfig/kubelet" \
-	"$R/etc/containerd/config.toml" "$R"/etc/containerd/conf.d/*.toml "$R"/etc/containerd/certs.d/*/hosts.toml; do
+	"$R/etc/containerd/config.toml" "$R"/etc/containerd/conf.d/*.toml "$R"/etc/containerd/certs.d/*/hosts.toml \
+	"$R/etc/sysctl.conf" "$R"/etc/sysctl.d/*.conf "$R/etc/modules" "$R"/etc/modules-load.d/*.conf; do
 	show "$file"
 done
 section kubelet
-# shellcheck disable=SC2013 # these paths are words
-for file in $(grep -l -s -x kubelet "$R"/proc/[0-9]*/comm); do
-	# A container may run a kubelet of its own.
-	[ "$(readlink "${file%comm}ns/pid")" != "$(readlink "$R/proc/1/ns/pid")" ] || { tr '\000' '\n' <"${file%comm}cmdline" && break; }
-done 2>/dev/null
+command_of kubelet
+section containerd
+command_of containerd
+section containerd-info
+socket=unix://$R/run/containerd/containerd.sock
+timeout 10 crictl --runtime-endpoint "$socket" --image-endpoint "$socket" info 2>/dev/null | head -c 262144
 section containerd-defaults
 containerd config default 2>/dev/null
 section removed
