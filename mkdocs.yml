@@ -54,6 +54,7 @@ nav:
 - Operate:
   - Change a running cluster: operations.md
   - Upgrades and settings: upgrades.md
+  - Kubelet settings: kubelet.md
   - Certificates: certificates.md
   - Backups: backups.md
   - Delete a cluster: delete.md

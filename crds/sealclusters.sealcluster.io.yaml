@@ -523,6 +523,12 @@ spec:
                       type: array
                       description: Taints of the Node, in addition to the control-plane taint that kubeadm sets. An empty
                         list also removes the control-plane taint. In a cluster with a single host, kubeadm sets none.
+                    kubelet:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      description: 'Fields of KubeletConfiguration for this host, merged over spec.kubeadm.kubelet: maps are
+                        merged, and lists are replaced. A change restarts only this kubelet. Fields on which the cluster depends,
+                        such as clusterDNS, are refused. Needs Kubernetes v1.30 or later.'
                     maintenance:
                       type: boolean
                       description: Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster
@@ -1182,6 +1188,7 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   kubelet:
                     description: KubeletConfiguration for all hosts. A change restarts the kubelet on one host after another.
+                      A host is drained first if the change leaves less room for its pods.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   kubeProxy:

@@ -383,9 +383,13 @@ class Administrator:
         self._set_version(OLD_VERSION)
 
     async def change_setting(self) -> None:
-        """Change a setting of the kubelets. Validation refuses that without images."""
+        """Change a setting of all kubelets, and give one host its own or take them away. Validation refuses that without images."""
         if self._spec.get("images"):
-            self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubelet": {"maxPods": 100 + int(self._new_value())}}
+            value = int(self._new_value())
+            self._spec["kubeadm"] = {**self._spec["kubeadm"], "kubelet": {"maxPods": 100 + value}}
+            host = self._spec["hosts"][value % len(self._spec["hosts"])]
+            if host.pop("kubelet", None) is None:
+                host["kubelet"] = {"maxPods": 50 + value, "cpuManagerPolicy": "static", "systemReserved": {"cpu": "500m"}}
             self._apply()
 
     async def require_approval(self) -> None:

@@ -10,7 +10,7 @@ from sealcluster.pki.encryption import encryption_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.status.report import Report
 from simulator import add_ons, invariants, logins, upgrades
-from simulator.model import api_server_files, certificate_texts
+from simulator.model import api_server_files, certificate_texts, kubelet
 from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
 from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, Machine
@@ -152,6 +152,11 @@ class Checks:
         yield from upgrades.not_running([self._sim.model.machine(str(h.name)) for h in spec.hosts if not h.maintenance], version)
         if kube.version != version:
             yield f"Ready although hosts would join with {kube.version} instead of {version}"
+        for host in spec.hosts:
+            settings = kubelet.settings(self._sim.model.machine(str(host.name)))
+            has_own = all(settings.get(name) == value for name, value in (host.kubelet or {}).items())
+            if not has_own and not host.maintenance:
+                yield f"Ready although {host.name} lacks its own kubelet settings"
         own_keys = not report.view.state.adopted  # an adoption warns that the keys of another tool are not in the records
         if own_keys and not self._used_keys <= set(_keys(pki.encryption)):
             yield "Ready although the records lack a key that has encrypted Secrets"

@@ -1,14 +1,19 @@
 """Entries of `spec.hosts`: addresses, roles, labels and taints of a host."""
 
+import json
 from enum import StrEnum
 from typing import Annotated, ClassVar
 
 from pydantic import AfterValidator, ConfigDict, Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
+from sealcluster.api.kubeadm import Document, normalised
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import Env, Flag, HostName, IPv4, IPv6, Labels, Port, SSHAddress, unique
 from sealcluster.api.ssh import SSHOverride
+
+MAX_KUBELET_SETTINGS = 16 << 10
+"""Characters of a host's own kubelet settings as JSON. Every observation of the host returns them."""
 
 
 class TaintEffect(StrEnum):
@@ -100,10 +105,22 @@ class Host(ApiModel):
     """Taints of the Node, in addition to the control-plane taint that kubeadm sets. An empty list also removes the control-plane
     taint. In a cluster with a single host, kubeadm sets none."""
 
+    kubelet: Document | None = None
+    """Fields of KubeletConfiguration for this host, merged over spec.kubeadm.kubelet: maps are merged, and lists are replaced. A change
+    restarts only this kubelet. Fields on which the cluster depends, such as clusterDNS, are refused. Needs Kubernetes v1.30 or later."""
+
     maintenance: Flag | None = None
     """Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster changes nothing on the host, and you can
     reboot it or switch it off. Remove the field to end the maintenance. It counts towards spec.rollout.maxUnavailable. More than half of the
     control-plane hosts must stay."""
+
+    @property
+    def kubelet_text(self) -> str:
+        """The host's own kubelet settings as one line of JSON; empty if it has none."""
+        if not self.kubelet:
+            return ""
+        fields = {name: value for name, value in normalised(dict(self.kubelet)).items() if name not in ("apiVersion", "kind")}
+        return json.dumps(fields, sort_keys=True, default=str) if fields else ""
 
     @property
     def is_control_plane(self) -> bool:

@@ -11,6 +11,15 @@ Document = Annotated[Mapping[str, Any], Field(json_schema_extra={"x-kubernetes-p
 """Free-form Kubernetes document."""
 
 
+def normalised(value: Any) -> Any:
+    """Normalises a value as an API server does (1.0 becomes 1, nulls are dropped), so that `pivot` does not change the digest."""
+    if isinstance(value, dict):
+        return {key: normalised(child) for key, child in value.items() if child is not None}
+    if isinstance(value, list):
+        return [normalised(child) for child in value]
+    return int(value) if isinstance(value, float) and value.is_integer() else value
+
+
 class KubeadmDocuments(ApiModel):
     """Parts of the kubeadm configuration. Each document may set its own apiVersion; v1beta3 and v1beta4 are converted.
 
@@ -29,7 +38,8 @@ class KubeadmDocuments(ApiModel):
     """JoinConfiguration of kubeadm, for all other hosts. A change applies to hosts that join later."""
 
     kubelet: Document = Field(default={})
-    """KubeletConfiguration for all hosts. A change restarts the kubelet on one host after another."""
+    """KubeletConfiguration for all hosts. A change restarts the kubelet on one host after another. A host is drained first if
+    the change leaves less room for its pods."""
 
     kube_proxy: Document = Field(default={})
     """KubeProxyConfiguration for all hosts. A change restarts kube-proxy on all hosts."""

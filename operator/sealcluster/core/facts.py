@@ -250,6 +250,12 @@ class HostFacts:
     """Its second address, with dual stack."""
     kubelet_flags: str = ""
     """The flags that kubeadm has written for the kubelet, separated by spaces."""
+    kubelet_patch: str = ""
+    """What the host has of `spec.hosts[].kubelet`, as JSON; empty: nothing."""
+    has_kubelet_defaults: bool = False
+    """True if the host has a patch with the defaults for its size, which only clusters that protect their hosts write."""
+    kubelet_capacity: str = ""
+    """The fields of the kubelet's configuration that decide the room for pods, as YAML; empty: it has no configuration."""
     journal: Mapping[str, JournalEntry] = field(default_factory=dict)
     """Latest entry of each step, in the order of the journal. Only this order tells which came first, because the host's clock may jump."""
     jobs: Mapping[str, JobFacts] = field(default_factory=dict)

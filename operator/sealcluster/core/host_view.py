@@ -100,6 +100,13 @@ class HostView:
         return self.spec is not None and bool(self.spec.maintenance) and not self.leaving
 
     @property
+    def kubelet_text(self) -> str:
+        """The host's own kubelet settings as JSON; empty if it has none. A host that was removed from the spec keeps those that it has."""
+        if self.spec is not None:
+            return self.spec.kubelet_text
+        return self.facts.kubelet_patch if self.facts is not None else ""
+
+    @property
     def address(self) -> str:
         """Address for SSH."""
         return self.spec.address if self.spec is not None else (self.entry.address if self.entry else "")

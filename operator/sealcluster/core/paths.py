@@ -2,6 +2,8 @@
 
 DATA_ROOT = "/var/lib/sealos"
 
+KUBEADM_PATCHES = "/var/lib/sealcluster/patches"
+"""Our patches of the kubelet's settings for this host, together with a copy of the user's patches."""
 KUBEADM_ON_THE_WAY = "/var/lib/sealcluster/kubeadm"
 """Directory with `bin/` of a version that a control plane takes on the way to another one."""
 

@@ -28,7 +28,7 @@ KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
 UNKNOWN_MACHINE = "unknown"
 """Machine ID of a host that did not answer when the records were rebuilt from other hosts."""
-_ONLY_IF_SET = frozenset({"abandoned", "application", "descriptions", "former_rootfs", "keeps_images"})
+_ONLY_IF_SET = frozenset({"abandoned", "application", "descriptions", "former_rootfs", "keeps_images", "protects_hosts"})
 """Fields that are stored only with a value. Otherwise the copy of the records on the hosts of every earlier cluster would be out of date."""
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
@@ -299,6 +299,8 @@ class StateRecord(Record):
     clusters get it with `sealcluster snapshots --schedule`."""
     guards_volumes: bool = False
     """True if `spec.rollout.localVolumes` is Acknowledge by default. Recorded like `hardened`."""
+    protects_hosts: bool = False
+    """True if kubelets reserve memory and CPU and delay a shutdown by default (`render.kubeadm.protection`). Recorded like `hardened`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False

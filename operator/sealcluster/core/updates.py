@@ -77,7 +77,8 @@ class Updates:
 
     def settings_of(self, host: HostView) -> str:
         """Identity of the settings that this host needs. The API server's files do not concern workers."""
-        return self.control_plane_settings if host.is_control_plane else self.settings
+        shared = self.control_plane_settings if host.is_control_plane else self.settings
+        return digest(shared, host.kubelet_text) if host.kubelet_text else shared
 
     @cached_property
     def unconfigured(self) -> frozenset[str]:
@@ -97,6 +98,8 @@ class Updates:
 
     def _is_configured(self, host: HostView, facts: HostFacts, joined_with: str) -> bool:
         """True unless the host is known to have other settings. While a file of the API server is missing, nobody can compare those files."""
+        if facts.kubelet_patch != host.kubelet_text:
+            return False
         lacks_a_file = len(self.api_server_files) < len(self.view.spec.api_server_places())
         is_unknown = host.is_control_plane and lacks_a_file
         if host.is_control_plane and not is_unknown and self._has_other_api_server_files(facts):

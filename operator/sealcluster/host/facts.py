@@ -6,6 +6,7 @@ import base64
 import binascii
 import re
 
+from sealcluster.api.hosts import MAX_KUBELET_SETTINGS
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
@@ -124,6 +125,9 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         node_address=host_records.node_address(texts.get("kubelet-flags", "")),
         node_ipv6=host_records.node_ipv6(texts.get("kubelet-flags", "")),
         kubelet_flags=host_records.kubelet_flags(texts.get("kubelet-flags", "")),
+        kubelet_patch=texts.get("kubelet-patch", "").strip()[:MAX_KUBELET_SETTINGS],
+        has_kubelet_defaults="kubelet-defaults" in raw,
+        kubelet_capacity=texts.get("kubelet-capacity", "").strip()[:MAX_KUBELET_SETTINGS],
         fence=host_records.fence(texts.get("fence", "")),
         journal=journal,
         jobs=jobs,

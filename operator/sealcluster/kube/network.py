@@ -72,6 +72,7 @@ async def first_pod_error(client: KubeClient, workload: Object) -> PodProblem | 
     namespace, selector = workload["metadata"]["namespace"], workload["spec"]["selector"].get("matchLabels") or {}
     labels = ",".join(f"{key}={value}" for key, value in selector.items())
     pods = [pod async for pod in client.pages(PODS, namespace, labels=labels) if not _is_ready(pod)] if labels else []
+    pods = [pod for pod in pods if not _was_ended_by_shutdown(pod)]
     for pod in pods:
         error, container = pod_error(pod)
         if container:
@@ -138,10 +139,15 @@ def _is_ready(pod: Object) -> bool:
     return condition(pod, "Ready").get("status") == "True"
 
 
+def _was_ended_by_shutdown(pod: Object) -> bool:
+    """Return whether the kubelet has ended or refused the pod while its host shut down. It stays in the API beside its replacement."""
+    return (pod.get("status") or {}).get("reason") in ("Terminated", "NodeShutdown")
+
+
 def pod_error(pod: Object) -> tuple[str, str]:
     """Return why the pod crashes or cannot start, and the name of the container if that has crashed. Both are empty while it starts or ends."""
     status = pod.get("status") or {}
-    if pod["metadata"].get("deletionTimestamp"):
+    if pod["metadata"].get("deletionTimestamp") or _was_ended_by_shutdown(pod):
         return "", ""
     for container in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
         if container.get("ready"):

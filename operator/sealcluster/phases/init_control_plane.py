@@ -22,14 +22,15 @@ from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.render.kubeadm.documents import patches_directory, render_init
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, static_files
-from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
+from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
@@ -134,7 +135,8 @@ class InitControlPlane(Phase):
         snapshot_digest = view.state.rebuild  # empty for a new cluster
         if snapshot_digest and not is_running:
             await context.executor.send(host.name, [snapshot_digest], context.progress)
-        config = render_init(cluster_inputs(view), node_inputs(view, host)).encode()
+        inputs = cluster_inputs(view)
+        config = render_init(inputs, patched_node_inputs(view, host)).encode()
         op = KubeadmInit(
             config,
             (*static_files(view, host), *api_server_files(view)),
@@ -143,6 +145,8 @@ class InitControlPlane(Phase):
             snapshot=snapshot_digest,
             member=(host.name, f"https://{host.node_ip}:2380"),
             version=view.version,
+            patches=patches_directory(inputs, init=True),
+            kubelet=kubelet_patches(view, host),
         )
         job = Job(INIT_JOB, init_digest(view.state.cluster_id, attempt), op, timeout=900)
         await context.executor.run(host.name, job, reason=Reason.KUBEADM_INIT_FAILED)
@@ -174,6 +178,7 @@ class InitControlPlane(Phase):
                 redundant=view.redundant,
                 safeguards=True,
                 guards_volumes=state.guards_volumes or not state.rebuild,
+                protects_hosts=state.protects_hosts or not state.rebuild,
             )
 
         return await context.executor.update_state(with_attempt)

@@ -2,7 +2,8 @@
 
 One host after another gets everything at once, control-plane hosts first. Until its turn comes, nothing on a host
 changes. For other images (another Kubernetes version, another root file system, a patch), for the task and for a
-reboot the host is drained first, once. For other settings only its kubelet and its static pods restart.
+reboot the host is drained first, once. So it is for kubelet settings that leave less room for pods. For other settings
+only its kubelet and its static pods restart.
 
 Each host is judged by what it runs, so a new operator goes on where the old one stopped. While any host is unhealthy,
 no other one begins.
@@ -23,7 +24,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, ROOTFS_FILES_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
-from sealcluster.core.ops import FILES_REFUSED, Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
+from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
 from sealcluster.core.state import MAINTENANCE
@@ -46,6 +47,7 @@ from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd.versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import patches
+from sealcluster.rules.kubelet_settings import kubelet_has_refused, settings_error
 from sealcluster.rules.kubernetes_versions import (
     describe_versions_ahead,
     needs_kubeadm,
@@ -64,6 +66,7 @@ from sealcluster.rules.rollout.estimate import estimate
 from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, reason_for_os_work, reason_to_await_reboot
 from sealcluster.rules.rollout.progress import (
     begins_with_drain,
+    narrowing_settings,
     needs_drain,
     needs_settings,
     settings_stored,
@@ -238,6 +241,8 @@ class Rollout(Phase):
                 yield from self._edits_that_would_be_lost(view, host)
             if host.name in view.updates.outdated:
                 yield from self._unmet_requirements(view, host)
+            if error := settings_error(view, host):
+                yield Problem(error.reason, error.message, host.name, self.name, error.remedy)
         yield from self._impossible_rollback(view)
         if waiting:
             yield from missing_patches(view, self.name)
@@ -322,6 +327,9 @@ class Rollout(Phase):
             action = self._next_action(view, host)
             if action is not None:
                 yield action
+            if _takes_pods_after_refusal(view, host):
+                why = "its kubelet has its former settings again"
+                yield replace(self._uncordon_action(view, host), why=why)
         for name in unreachable:
             yield Action(self.name, UNCORDON, name, why=BEGUN, waiting_for=waits.ITS_ANSWER, watch=(name,))
 
@@ -350,7 +358,7 @@ class Rollout(Phase):
     def _configure_action(self, view: ClusterView, host: HostView, why: str, waiting_for: Wait | None = None) -> Action:
         """Return the action that applies the settings.
 
-        Files that the API server has refused are tried again only on request, because each try stops it.
+        What the API server or the kubelet has refused is tried again only on request, because each try stops it.
         """
         subject = ""
         if host.is_control_plane and view.updates.api_server_files:
@@ -365,7 +373,7 @@ class Rollout(Phase):
             job=SETTINGS_JOB,
         )
         failure = view.failures.get(action.key)
-        if failure is not None and failure.exit_code == FILES_REFUSED:
+        if failure is not None and failure.exit_code in (FILES_REFUSED, KUBELET_REFUSED):
             return replace(action, waiting_for=waits.for_person("other settings, or a request to retry", host.name))
         return action
 
@@ -488,6 +496,14 @@ def _ends_an_update(view: ClusterView, action: Action) -> bool:
     return action.type is not RECORD and update_begun(view, view.hosts[action.host])
 
 
+def _takes_pods_after_refusal(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host is drained only for settings that its kubelet has refused. A person may take long to correct them."""
+    is_drained = cordoned(view, host) or (host.entry is not None and bool(host.entry.drained))
+    if not is_drained or not needs_settings(view, host) or not kubelet_has_refused(view, host):
+        return False
+    return host.name not in view.updates.updating and reason_for_os_work(view, host) is None
+
+
 def _kube_proxy_is_outdated(view: ClusterView) -> bool:
     """Return True if the settings that are about to be recorded differ in one that kube-proxy reads."""
     new_settings = with_updates_recorded(view, view.state).made_from
@@ -529,9 +545,8 @@ def _reason_for_update(view: ClusterView, host: HostView) -> str:
             return "its files are made from other settings than the spec's"
         return describe_versions_ahead(view, host) or "it runs other images than the spec's"
     if begins_with_drain(view, host):
-        why = reason_for_os_work(view, host)
-        assert why is not None  # nothing else drains a host that runs the spec's images
-        return why
+        fields = ", ".join(narrowing_settings(view, host))
+        return reason_for_os_work(view, host) or f"its pods may not fit the kubelet's new settings: {fields}"
     return "it has other settings than the spec's"
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import lru_cache
 
 from sealcluster.api import duration
 from sealcluster.core.host_view import HostView
@@ -19,6 +20,9 @@ from sealcluster.rules.node_addresses import addresses_of_move
 
 KUBEADM_FILE = "etc/kubeadm.yml"
 AUDIT_POLICY = "statics/audit-policy.yml"
+
+_parse_once = lru_cache(16)(parse_documents)
+"""A plan needs the documents of the image for each host that has other settings."""
 
 
 def cluster_inputs(view: ClusterView) -> ClusterInputs:
@@ -50,8 +54,9 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
         image_service_endpoint=env.get("SEALOS_SYS_IMAGE_ENDPOINT"),
         audit=view.state.hardened or image_has_audit_policy(view),
         hardened=view.state.hardened,
+        protects_hosts=view.state.protects_hosts,
         api_server_files={flag: file.path for flag, file in view.updates.api_server_files.items()},
-        image_documents=_image_documents(view),
+        image_documents=image_documents(view),
         user_documents=KubeadmDocuments(
             cluster=dict(user.cluster),
             init=dict(user.init),
@@ -62,12 +67,12 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
     )
 
 
-def _image_documents(view: ClusterView) -> KubeadmDocuments:
+def image_documents(view: ClusterView) -> KubeadmDocuments:
     """Parse the kubeadm documents of the rootfs image. They are empty if the image has none or is not resolved yet."""
     rootfs = view.rootfs
     if rootfs is None or not rootfs.small_files.get(KUBEADM_FILE):
         return KubeadmDocuments()
-    return parse_documents(rootfs.small_files[KUBEADM_FILE], f"{rootfs.name}:{KUBEADM_FILE}")
+    return _parse_once(rootfs.small_files[KUBEADM_FILE], f"{rootfs.name}:{KUBEADM_FILE}")
 
 
 def api_server_files(view: ClusterView) -> tuple[File, ...]:

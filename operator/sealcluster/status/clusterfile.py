@@ -23,7 +23,7 @@ def clusterfile(view: ClusterView, *, ready: bool) -> str | None:
     refs = {str(i.name): str(i.ref) for i in view.spec.images}
     types = {i.name: i.type for i in view.any_images}
     # The hardened defaults need files and approvals that sealos does not provide. A SealCluster that is converted from the file gets them anyway.
-    inputs = replace(cluster_inputs(view), hardened=False, audit=image_has_audit_policy(view), api_server_files={})
+    inputs = replace(cluster_inputs(view), hardened=False, protects_hosts=False, audit=image_has_audit_policy(view), api_server_files={})
     first = replace(node_inputs(view, view.control_plane[0]), pin_name=False)
     common = view.spec.ssh
     return render_clusterfile(

@@ -18,6 +18,7 @@ from labkit.cleanliness import Intended, assert_clean, picture
 from labkit.database import DATABASE_ENTRY, OPERATOR_ENTRY, confirmed
 from labkit.database import NAME as DB
 from labkit.docs import blocks
+from labkit.kubelets import running_settings
 from labkit.life import CONTROL_PLANE, MACHINES, WORKERS, kept_lab, life_in
 from labkit.manifests import ROOT
 from labkit.product import wait_for
@@ -29,6 +30,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(7200)]
 
 HANDED_OVER = "default is ready and manages itself"
 VOLUMES = "/opt/local-path-provisioner"
+MAX_PODS = dict(zip(WORKERS, (60, 80), strict=True))
 AUTHENTICATION = {
     "apiVersion": "apiserver.config.k8s.io/v1beta1",
     "kind": "AuthenticationConfiguration",
@@ -79,6 +81,7 @@ def create(life):
     }
     refs = {"kubernetes": f"kubernetes:{PREVIOUS}", "flannel": FLANNEL, **STANDARD}
     document = life.site.document([CONTROL_PLANE], WORKERS, name=OWN[0], images=(), apiServer=api_server, deletionPolicy="Retain")
+    document["spec"]["hosts"] = hosts_with(life)
     document["spec"]["images"] = [*({"name": name, "ref": ref} for name, ref in refs.items()), operator_entry("none")]
     with life.only_bundle(refs["kubernetes"], "--with", "standard,sealcluster"):
         assert HANDED_OVER in life.apply([document, logins])
@@ -113,8 +116,9 @@ def restore_database(life):
 
 
 def hosts_with(life, control_plane=(), workers=()):
-    """Returns spec.hosts with these spare machines."""
-    return life.site.document([CONTROL_PLANE, *control_plane], [*WORKERS, *workers])["spec"]["hosts"]
+    """Returns spec.hosts with these spare machines. The two workers that are always there have kubelet settings of their own."""
+    rows = life.site.document([CONTROL_PLANE, *control_plane], [*WORKERS, *workers])["spec"]["hosts"]
+    return [{**row, "kubelet": {"maxPods": MAX_PODS[row["name"]]}} if row["name"] in MAX_PODS else row for row in rows]
 
 
 def replace_operator(life):
@@ -187,6 +191,10 @@ def anonymous_answer(life, path):
     return int(life.machines[CONTROL_PLANE].exec(request).stdout)
 
 
+def max_pods(life):
+    return {name: running_settings(life.cluster, name)["maxPods"] for name in (CONTROL_PLANE, *WORKERS)}
+
+
 def database_is_ready(life):
     status = life.cluster.get("clusters.postgresql.cnpg.io", DB, "-n", DB).get("status", {})
     return any(each["type"] == "Ready" and each["status"] == "True" for each in status.get("conditions", ()))
@@ -234,6 +242,7 @@ def test_create_from_a_bundle_joins_workers_while_anonymous_requests_are_restric
     create(life)
     assert life.cluster.ready_nodes() == {CONTROL_PLANE, *WORKERS}
     assert life.add_ons() == dict.fromkeys([*STANDARD, "sealcluster"], "Ready")
+    assert max_pods(life) == {CONTROL_PLANE: 110, **MAX_PODS}
     assert anonymous_answer(life, "/readyz") == 200
     assert anonymous_answer(life, "/api/v1/namespaces/kube-public/configmaps/cluster-info") == 401
 
@@ -256,6 +265,7 @@ def test_upgrade_from_a_bundle_with_the_documented_gate_loses_no_confirmed_row(l
         upgrade.result()
     print(f"{outcomes.count(True)} rows were confirmed, and {outcomes.count(False)} refused")  # noqa: T201 - for people
     assert life.versions() == {KUBERNETES}
+    assert max_pods(life) == {CONTROL_PLANE: 110, **MAX_PODS}
     assert held, "the status has never named the gate"
     assert outcomes.count(True) > outcomes.count(False)
     assert client.lost() == set()

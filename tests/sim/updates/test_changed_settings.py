@@ -6,6 +6,7 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sim.simulate import cluster, simulate
 from sim.updates.common import HOSTS, MINUTE, Watch, images, push, versions
+from simulator.model.kubelet import UNKNOWN_GATE
 
 
 def kubelet(**settings):
@@ -46,17 +47,18 @@ def test_kube_proxy_restarts_once_all_hosts_have_its_new_mode():
     simulate(cluster("m1", "w1"), scenario)
 
 
-def test_settings_that_kubelet_refuses_stop_at_the_first_host_and_can_be_taken_back():
+def test_settings_that_kubelet_refuses_are_taken_back_and_stop_at_the_first_host():
     async def scenario(sim):
         await sim.settled()
-        sim.submit(cluster("m1", "m2", "m3", "w1", kubeadm=kubelet(unknownSetting=1)))
+        sim.submit(cluster("m1", "m2", "m3", "w1", kubeadm=kubelet(featureGates={UNKNOWN_GATE: True})))
         report = await sim.until(lambda r: any(p.reason == "SettingsFailed" for p in r.problems))
-        assert "unknownSetting" in next(p.message for p in report.problems if p.reason == "SettingsFailed")
+        assert UNKNOWN_GATE in next(p.message for p in report.problems if p.reason == "SettingsFailed")
         await asyncio.sleep(20 * MINUTE)
-        assert applied(sim, "unknownSetting") == {"m1"}
+        assert applied(sim, UNKNOWN_GATE) == set()
+        assert [name for name, steps in sim.work().items() for step in steps if step == "settings"] == ["m1"]
+        assert sim.machine("m1").units.active("kubelet")
         assert sim.last.conditions[C.AVAILABLE].status is ConditionStatus.TRUE
         await sim.apply(cluster("m1", "m2", "m3", "w1"))
-        assert applied(sim, "unknownSetting") == set()
 
     simulate(cluster("m1", "m2", "m3", "w1"), scenario)
 

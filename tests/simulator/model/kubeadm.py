@@ -8,8 +8,9 @@ import hashlib
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import FILES_REFUSED, KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
+from sealcluster.core.paths import KUBEADM_PATCHES
 from simulator.clock import true_time
-from simulator.model import api_server_files, certificate_texts, configs
+from simulator.model import api_server_files, certificate_texts, configs, kubelet
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
 from simulator.model.etcd import EtcdRefused, Member
@@ -32,7 +33,6 @@ from simulator.model.programs import check_stored_settings
 from simulator.model.restart_ops import RESTARTING, check_etcd_upgrade, come_back, leave
 
 KUBERNETES = "/etc/kubernetes"
-KUBELET_SETTINGS = "/var/lib/kubelet/config.yaml"
 CLUSTER_INFO = "/api/v1/namespaces/kube-public/configmaps/cluster-info"
 REGISTERS_LATER = (1, 34)
 """From this version, `kubeadm join` of a worker ends before its kubelet has registered the Node."""
@@ -116,9 +116,13 @@ def write_kubelet_conf(machine: Machine, domain: str, port: int) -> None:
     machine.files.write(KUBELET_CONF, f"server: https://{domain}:{port}\n".encode(), 0o600)
 
 
-def write_kubelet_config(machine: Machine, *, hardened: bool) -> None:
-    """Write the kubelet's configuration, with the permissions that SealCluster gives it."""
-    machine.files.write(f"{KUBELET}/config.yaml", b"", 0o600 if hardened else 0o644)
+def write_kubelet_config(machine: Machine, kube: ModelKube, op: KubeadmInit | KubeadmJoin) -> None:
+    """Write the kubelet's first configuration, with the permissions that SealCluster gives it. Fails if the kubelet refuses it."""
+    machine.files.write(kubelet.CONFIG, b"", 0o600 if op.hardened else 0o644)
+    kubelet.put_patches(machine, op.kubelet)
+    kubelet.write_config(machine, kube, patched=f"directory: {KUBEADM_PATCHES}".encode() in op.config)
+    if reason := kubelet.refusal(machine):
+        raise Failed(1, f"kubelet keeps crashing (exit code 1): {reason}")
 
 
 def _bootstrap_tls(kube: ModelKube, node: configs.NodeConfig, machine: Machine) -> None:
@@ -188,7 +192,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     _start_kube_proxy(run, kube)
     await run.spend(0.3)
     copy_manifests(machine)
-    write_kubelet_config(machine, hardened=op.hardened)
+    write_kubelet_config(machine, kube, op)
     successes = run.model.ledger.init_successes
     if op.snapshot:
         machine.store.pop(op.snapshot)
@@ -231,7 +235,7 @@ async def join(run: Execution, op: KubeadmJoin) -> None:
     else:
         machine.files.write(f"{PKI}/ca.crt", kube.ca.encode())
         await register(run, config, kube)
-    write_kubelet_config(machine, hardened=op.hardened)
+    write_kubelet_config(machine, kube, op)
 
 
 def _check_join(run: Execution, *, control_plane: bool) -> None:
@@ -383,6 +387,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     await come_back(run, 90.0)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
+    kubelet.before_upgrade(machine, settings_follow=op.settings_follow)
     before = version_in(machine.manifest_copies.get("kube-apiserver.yaml", b"").decode())
     if before not in ("", op.version):
         machine.previous_manifests[before] = dict(machine.manifest_copies)
@@ -411,6 +416,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         copy_manifests(machine)
         if all(api_server_version(run.model.machine(n.machine)) == op.version for n in kube.nodes.values() if n.control_plane):
             kube.proxies_replaced_at = [run.now + PROXY_REPLACEMENT * (place + 1) for place in range(len(kube.nodes))]
+    kubelet.write_config(machine, kube)
     await run.spend(0.3)
     for part in op.parts:
         machine.drop_part(part)
@@ -423,12 +429,15 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     kube = planes.of(machine)
     api_server_files.put(machine, op.files)
     _undo_interrupted_trial(machine)
+    kubelet.begin_change(machine, op.states)
+    kubelet.put_patches(machine, op.kubelet)
     await come_back(run, 90.0)
     if kube is not None and op.trial:
         await _try_files(run, kube, op.trial)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
     if op.config:
+        kubelet.keep_stored(machine, kube)
         api_server_files.store(machine, kube, op.config)
         version = configs.read_init(op.config, machine.hostname, machine.address).version
         if version_numbers(version)[:2] != version_numbers(api_server_version(machine))[:2]:
@@ -441,12 +450,8 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
         machine.healthy_manifests = {}
         copy_manifests(machine)
         api_server_files.remove_unused(machine)
-    machine.files.write(KUBELET_SETTINGS, kube.settings.encode())
-    machine.units.stop("kubelet", run.now)
-    await run.spend(0.3)
-    if "unknownSetting" in kube.settings:
-        raise Failed(1, "kubelet does not start: unknown field unknownSetting")
-    machine.units.start("kubelet", run.now)
+    kubelet.write_config(machine, kube)
+    await kubelet.end_change(run, kube)
 
 
 def _undo_interrupted_trial(machine: Machine) -> None:
@@ -525,7 +530,8 @@ def delete_cluster_data(run: Execution) -> None:
     machine.units.stop("kubelet", run.now)
     machine.files.remove(KUBERNETES)
     machine.files.remove(ETCD_DATA)
-    machine.files.remove(KUBELET)
+    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER):
+        machine.files.remove(directory)
     machine.manifest_copies, machine.healthy_manifests, machine.previous_manifests = {}, {}, {}
     if kube is not None and had_quorum and not kube.etcd.quorum() and not run.model.may_lose_quorum(kube):
         run.model.violate(f"{machine.name}: {run.kind} cost the etcd cluster its quorum")

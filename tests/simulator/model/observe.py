@@ -10,7 +10,7 @@ from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
-from simulator.model import certificate_texts, etc_hosts
+from simulator.model import certificate_texts, etc_hosts, kubelet
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
@@ -91,6 +91,9 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         fence=machine.fence,
         generation=machine.generation,
         kubelet_flags=machine.kubelet_flags,
+        kubelet_patch=machine.files.text(kubelet.OWN_PATCH),
+        has_kubelet_defaults=machine.files.exists(kubelet.DEFAULTS_PATCH),
+        kubelet_capacity=kubelet.proven_config(machine),
         node_address="".join(machine.node_ips[:1]),
         node_ipv6="".join(machine.node_ips[1:]),
         journal=dict(machine.journal),

@@ -110,3 +110,26 @@ def test_run_refuses_a_quoted_number_before_it_stores_anything(cli):
     done = cli.run("--config-file", str(file))
     assert (done.code, "spec.kubeadm.kubelet.maxPods" in done.err, cli.environment.opened) == (2, True, 0)
     assert not (cli.state / "default/cluster.yaml").exists()
+
+
+@pytest.mark.parametrize(
+    ("kubelet", "says"),
+    [
+        ({"maxPods": "5"}, "maxPods: must be a whole number, without quotes"),
+        ({"clusterDNS": ["10.0.0.1"]}, "clusterDNS: follows from spec.network.serviceSubnet"),
+        ({"authorization": {"mode": "AlwaysAllow"}}, "authorization: must be the same on all hosts"),
+        ({"registerWithTaints": []}, "registerWithTaints: is spec.hosts[0].taints"),
+        ({"kind": "KubeProxyConfiguration"}, "kind: must be KubeletConfiguration"),
+        ({"defaultPodSysctls": {}}, "defaultPodSysctls: requires Kubernetes v1.37"),
+    ],
+    ids=str,
+)
+def test_wrong_kubelet_settings_of_a_host_are_refused(validate, kubelet, says):
+    host = {**SPEC["hosts"][0], "kubelet": kubelet}
+    done = validate(hosts=[host], images=[{"name": "k", "ref": "kubernetes:v1.34.3"}])
+    assert (done.code, f"spec.hosts[0].kubelet.{says}" in done.err) == (2, True), done.err
+
+
+def test_a_misspelt_kubelet_setting_of_a_host_is_named(validate):
+    done = validate(hosts=[{**SPEC["hosts"][0], "kubelet": {"maxpods": 5}}])
+    assert (done.code, "spec.hosts[0].kubelet.maxpods: is no known field" in done.err) == (0, True), done.err

@@ -25,6 +25,7 @@ def test_the_error_of_a_pod(container, expected):
     pod = {"metadata": {}, "status": {"containerStatuses": [{"name": "agent", **container}]}}
     assert pod_error(pod) == expected
     assert pod_error({**pod, "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}) == ("", "")
+    assert pod_error({**pod, "status": {**pod["status"], "reason": "Terminated"}}) == ("", ""), "a shutdown of its host has ended it"
 
 
 def test_the_last_error_of_a_log_goes_before_its_last_line():

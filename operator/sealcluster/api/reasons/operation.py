@@ -187,9 +187,10 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.SETTINGS_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,
-        "Changed settings (spec.kubeadm, spec.apiServer, spec.network.proxyMode) could not be applied. No other host is updated meanwhile.",
+        "Changed settings (spec.kubeadm, spec.hosts[].kubelet, spec.apiServer, spec.network.proxyMode) could not be applied. "
+        "No other host is updated meanwhile.",
         "Read the last lines in status.lastFailure, and correct or undo the change. SealCluster retries, unless an API server refused "
-        "to start with the files of spec.apiServer.",
+        "to start with the files of spec.apiServer, or a kubelet with its new settings. That host has its former ones again.",
     ),
     Reason.TASK_FAILED: for_host(
         C.WORKERS_READY,

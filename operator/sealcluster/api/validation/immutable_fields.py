@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from sealcluster.api.base import ApiModel, Immutable
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.kubeadm import normalised
 from sealcluster.api.spec import SealClusterSpec
 
 SETTINGS = ("spec.kubeadm.cluster", "spec.kubeadm.kubelet", "spec.kubeadm.kubeProxy", "spec.network.proxyMode")
@@ -155,13 +156,4 @@ def _without(document: Mapping[str, Any], path: tuple[str, ...]) -> Mapping[str,
 def _digest(document: Mapping[str, Any]) -> str:
     if not document:
         return ""
-    return "sha256:" + hashlib.sha256(json.dumps(_plain(document), sort_keys=True).encode()).hexdigest()
-
-
-def _plain(value: Any) -> Any:
-    """Normalises a value as an API server does (1.0 becomes 1, nulls are dropped), so that `pivot` does not change the digest."""
-    if isinstance(value, dict):
-        return {key: _plain(child) for key, child in value.items() if child is not None}
-    if isinstance(value, list):
-        return [_plain(child) for child in value]
-    return int(value) if isinstance(value, float) and value.is_integer() else value
+    return "sha256:" + hashlib.sha256(json.dumps(normalised(document), sort_keys=True).encode()).hexdigest()

@@ -1,4 +1,4 @@
-"""Validates `spec.kubeadm`: no secrets, no fields that the spec sets elsewhere, nothing unsupported."""
+"""Validates `spec.kubeadm` and `spec.hosts[].kubelet`: no secrets, no fields that the spec sets elsewhere, nothing unsupported."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -6,6 +6,7 @@ from typing import Any
 
 from sealcluster.api.api_server import AUTHENTICATION
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.hosts import MAX_KUBELET_SETTINGS
 from sealcluster.api.scalars import is_certificate_name
 from sealcluster.api.spec import SealClusterSpec
 from sealcluster.api.validation.images import secret_errors
@@ -45,22 +46,51 @@ _SET_ELSEWHERE: Mapping[str, Mapping[str, str]] = {
 }
 """Fields that SealCluster sets, and where their values come from."""
 
+_SAME_ON_ALL_HOSTS = (
+    *("authentication", "authorization", "enableServer", "registerNode", "staticPodPath"),
+    *("rotateCertificates", "serverTLSBootstrap", "tlsCertFile", "tlsPrivateKeyFile"),
+    *("cgroupDriver", "containerRuntimeEndpoint", "imageServiceEndpoint"),
+)
+"""Fields of the kubelet on which the control plane, SealCluster or the image's container runtime depend."""
+
 
 def kubeadm_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     """Yields all validation errors of spec.kubeadm."""
     for name, document in spec.kubeadm.dump().items():
         path = f"spec.kubeadm.{name}"
-        kind, versions = _KINDS[name]
-        if document.get("kind", kind) != kind:
-            yield FieldError(f"{path}.kind", f"must be {kind}, or absent")
-        if document.get("apiVersion", versions[-1]) not in versions:
-            yield FieldError(f"{path}.apiVersion", f"must be {' or '.join(versions)}, or absent")
-        for key, place in _SET_ELSEWHERE[name].items():
-            if key in document:
-                yield FieldError(f"{path}.{key}", f"{place}: remove it here")
-        yield from _etcd_errors(document, path)
-        yield from _patches_errors(document, path)
-        yield from _value_errors(document, path)
+        yield from _document_errors(name, document, path)
+
+
+def host_kubelet_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields all validation errors of the kubelet settings of single hosts."""
+    for index, host in enumerate(spec.hosts):
+        if not host.kubelet:
+            continue
+        path = f"spec.hosts[{index}].kubelet"
+        yield from _document_errors("kubelet", dict(host.kubelet), path)
+        if not spec.images:
+            yield FieldError(path, "can be set only together with spec.images: remove it until the cluster is converted")
+        for key in _SAME_ON_ALL_HOSTS:
+            if key in host.kubelet:
+                yield FieldError(f"{path}.{key}", "must be the same on all hosts, because the cluster depends on it: remove it here")
+        if "registerWithTaints" in host.kubelet:
+            yield FieldError(f"{path}.registerWithTaints", f"is spec.hosts[{index}].taints: remove it here")
+        if len(host.kubelet_text) > MAX_KUBELET_SETTINGS:
+            yield FieldError(path, f"has more than {MAX_KUBELET_SETTINGS} characters: move what hosts share to spec.kubeadm.kubelet")
+
+
+def _document_errors(name: str, document: Mapping[str, Any], path: str) -> Iterator[FieldError]:
+    kind, versions = _KINDS[name]
+    if document.get("kind", kind) != kind:
+        yield FieldError(f"{path}.kind", f"must be {kind}, or absent")
+    if document.get("apiVersion", versions[-1]) not in versions:
+        yield FieldError(f"{path}.apiVersion", f"must be {' or '.join(versions)}, or absent")
+    for key, place in _SET_ELSEWHERE[name].items():
+        if key in document:
+            yield FieldError(f"{path}.{key}", f"{place}: remove it here")
+    yield from _etcd_errors(document, path)
+    yield from _patches_errors(document, path)
+    yield from _value_errors(document, path)
 
 
 def api_server_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

@@ -16,7 +16,7 @@ from sealcluster.api.spec import SealClusterSpec
 from sealcluster.api.validation.add_ons import add_on_errors, registry_errors
 from sealcluster.api.validation.hosts import host_errors
 from sealcluster.api.validation.images import image_errors
-from sealcluster.api.validation.kubeadm import api_server_errors, certificate_name_errors, kubeadm_errors
+from sealcluster.api.validation.kubeadm import api_server_errors, certificate_name_errors, host_kubelet_errors, kubeadm_errors
 
 _SERVICE_PREFIXES = range(12, 29)
 """kube-apiserver supports at most 2**20 Service addresses; kubeadm gives the tenth address to the cluster's DNS."""
@@ -38,6 +38,7 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         _dual_stack_errors,
         _endpoint_errors,
         kubeadm_errors,
+        host_kubelet_errors,
         api_server_errors,
         _certificate_errors,
         _window_errors,

@@ -14,7 +14,7 @@ from sealcluster.cli.options import RequiredManifestFile
 from sealcluster.core.builtin import is_built_in
 from sealcluster.core.errors import TerminalError
 from sealcluster.images.builtin.recipe import load_recipe
-from sealcluster.render.kubeadm.components import check_kube_proxy, check_kubelet
+from sealcluster.render.kubeadm.components import check_host_kubelet, check_kube_proxy, check_kubelet
 from sealcluster.render.kubeadm.convert import read_documents
 from sealcluster.render.kubeadm.inputs import NEWEST_MINOR, KubeadmDocuments, kubernetes_minor
 from sealcluster.render.kubeadm.value_types import type_errors
@@ -56,3 +56,6 @@ def _check_documents(spec: SealClusterSpec) -> None:
     for minor in minors:
         check_kubelet(documents.kubelet, minor, "spec.kubeadm.kubelet", strict=True)
         check_kube_proxy(documents.kube_proxy, minor, "spec.kubeadm.kubeProxy", strict=True)
+        for index, host in enumerate(spec.hosts):
+            if host.kubelet and host.kubelet_text:
+                check_host_kubelet(host.kubelet, minor, f"spec.hosts[{index}].kubelet")

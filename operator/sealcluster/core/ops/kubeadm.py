@@ -11,6 +11,22 @@ DISCOVERY_FILE = "in/discovery"
 """Path of `KubeadmJoin.discovery` in the job's directory."""
 FILES_REFUSED = 65
 """Exit code of `KubeadmConfigure` if the API server did not start with its new files."""
+KUBELET_REFUSED = 78
+"""Exit code of `KubeadmConfigure` if the kubelet did not start with its new settings, and runs with the former ones again."""
+
+
+@dataclass(frozen=True, slots=True)
+class KubeletPatches:
+    """Merge patches of the cluster's KubeletConfiguration for one host. Each is one line of JSON, or empty. The host keeps them."""
+
+    defaults: str = ""
+    """Applied before the user's patches."""
+    own: str = ""
+    """Applied after them."""
+
+    def put_into(self, inputs: Inputs) -> Inputs:
+        """Add both to the inputs of an operation."""
+        return inputs.put("in/patch-defaults", self.defaults).put("in/patch-host", self.own)
 
 
 @operation(script="op_kubeadm_init", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
@@ -30,6 +46,10 @@ class KubeadmInit(Op):
     """Name and peer URL of that member."""
     version: str = ""
     """Kubernetes version whose kube-proxy and CoreDNS are pulled meanwhile; empty: none are."""
+    patches: str = ""
+    """Directory on the host with the user's patches."""
+    kubelet: KubeletPatches = KubeletPatches()
+    """If there are any, the configuration must name `paths.KUBEADM_PATCHES` instead of that directory."""
 
     def inputs(self) -> Inputs:
         name, url = map(word, self.member) if self.snapshot else ("", "")
@@ -40,8 +60,9 @@ class KubeadmInit(Op):
             "member": name,
             "peer": url,
             "version": self.version,
+            "patches": self.patches,
         }
-        return Inputs(values).put("in/config", self.config).put_files(self.files)
+        return self.kubelet.put_into(Inputs(values)).put("in/config", self.config).put_files(self.files)
 
 
 @operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in, "discovery": tokens_in}, unit="kubelet")
@@ -63,10 +84,14 @@ class KubeadmJoin(Op):
     own_api: tuple[str, str, int] = ("", "", 0)
     """Address on this host at which the API will answer once kubelet runs, the API's name and its port. /etc/hosts gets that entry before kubelet
     starts. Without an address, it stays as it is."""
+    patches: str = ""
+    kubelet: KubeletPatches = KubeletPatches()
+    """Both as in `KubeadmInit`."""
 
     def inputs(self) -> Inputs:
         own: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
-        inputs = Inputs({"role": self.role, "server": self.server, "hardened": self.hardened, **own}).put("in/config", self.config)
+        inputs = Inputs({"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches, **own})
+        self.kubelet.put_into(inputs).put("in/config", self.config)
         return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
 
 
@@ -88,10 +113,12 @@ class KubeadmUpgrade(Op):
     """Parts in the store with another kubeadm to use instead, for a version that the host does not install. They are deleted at the end."""
     patches: str = ""
     """Directory on the host with the user's patches. kubeadm does not remember it from `init` or `join`."""
+    settings_follow: bool = False
+    """True if `KubeadmConfigure` comes next. The kubelet's present settings are then kept, so that it can return to them."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = {"root": self.root, "version": self.version, "node": self.node, "role": self.role, "first": self.first}
-        return Inputs({**values, "parts": self.parts, "patches": self.patches, "images": ()})
+        return Inputs({**values, "parts": self.parts, "patches": self.patches, "images": (), "settings_follow": self.settings_follow})
 
 
 @operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in, "trial": tokens_in}, unit="")
@@ -113,10 +140,16 @@ class KubeadmConfigure(Op):
     trial: bytes = field(default=b"", repr=False)
     """The ClusterConfiguration alone, if there are such files. The cluster stores it only once this host's API server runs with it.
     Otherwise the former static pods come back, and the job ends with `FILES_REFUSED`."""
+    kubelet: KubeletPatches = KubeletPatches()
+    """A kubelet that does not start gets its former settings back, as does the cluster, and the job ends with `KUBELET_REFUSED`."""
+    states: tuple[str, ...] = ()
+    """Files of the CPU and memory managers in the kubelet's directory that do not fit the new settings. They are deleted."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches})
-        return inputs.put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
+        inputs = Inputs(
+            {"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches, "states": words(self.states)}
+        )
+        return self.kubelet.put_into(inputs).put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
 
 
 @operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")

@@ -9,22 +9,25 @@ from sealcluster.core import paths
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import SETTINGS_JOB
-from sealcluster.core.ops import FILES_REFUSED, Job, KubeadmConfigure
+from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, Job, KubeadmConfigure
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_cluster, render_init
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs, patches
+from sealcluster.rules.kubelet_settings import kubelet_patches, own_field, states_to_delete
 
 
 async def configure(context: Context, view: ClusterView, host: HostView) -> None:
     """Run the job that brings the spec's settings to the host.
 
-    Raises TerminalError if its API server refuses the spec's files.
+    Raises TerminalError if its API server refuses the spec's files, or its kubelet the settings.
     """
     job = Job(SETTINGS_JOB, view.updates.settings_of(host), _operation(view, host), timeout=900)
     try:
         await context.executor.run(host.name, job, reason=Reason.SETTINGS_FAILED)
     except JobFailed as error:
+        if error.exit_code == KUBELET_REFUSED:
+            raise _refusal_of_kubelet(host, error) from error
         if error.exit_code != FILES_REFUSED:
             raise
         raise TerminalError(
@@ -38,9 +41,25 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
         ) from error
 
 
+def _refusal_of_kubelet(host: HostView, error: JobFailed) -> TerminalError:
+    """Return the error of a host whose kubelet runs with its former settings again."""
+    has_own_settings = bool(host.kubelet_text) or (host.facts is not None and bool(host.facts.kubelet_patch))
+    fields = f"{own_field(host)} or spec.kubeadm.kubelet" if has_own_settings else "spec.kubeadm.kubelet"
+    return TerminalError(
+        f"the kubelet of {host.name} has returned to its former settings, because it refused the new ones: {error.message}",
+        reason=Reason.SETTINGS_FAILED,
+        host=host.name,
+        step=SETTINGS_JOB,
+        exit_code=error.exit_code,
+        output=error.output,
+        remedy=f"correct or undo the change of {fields}",
+    )
+
+
 def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:
     """Return the operation that applies the settings. Workers need no documents: they read them in the cluster."""
     op = KubeadmConfigure(paths.rootfs(view.name), host.name, hardened=view.state.hardened, patches=patches(view, host))
+    op = replace(op, kubelet=kubelet_patches(view, host), states=states_to_delete(view, host))
     if not host.is_control_plane:
         return op
     cluster = cluster_inputs(view)

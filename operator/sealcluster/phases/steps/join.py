@@ -12,10 +12,11 @@ from sealcluster.core.ops import Job, KubeadmJoin, KubeadmReset
 from sealcluster.core.plan import ActionType, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.render.kubeadm.documents import render_discovery, render_join
+from sealcluster.render.kubeadm.documents import patches_directory, render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
 from sealcluster.rules.init_control_plane import static_files
-from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
+from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.load_balancer import HAPROXY, balancer, balancer_files
 from sealcluster.rules.names import JOIN_TIMEOUT, digest_role
 
@@ -51,7 +52,7 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
 def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> KubeadmJoin:
     """Return the operation that joins the host, with kubeadm's configuration and the files that its role needs."""
     inputs = cluster_inputs(view)
-    config = render_join(inputs, node_inputs(view, host), discovery, control_plane=host.is_control_plane)
+    config = render_join(inputs, patched_node_inputs(view, host), discovery, control_plane=host.is_control_plane)
     kubelet_server = ""
     local_api_address = ""  # if set, /etc/hosts resolves the control plane's name to it before kubelet starts
     if host.is_control_plane:
@@ -74,6 +75,8 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         server=kubelet_server,
         hardened=view.state.hardened,
         own_api=(local_api_address, inputs.endpoint_domain, inputs.endpoint_port),
+        patches=patches_directory(inputs, init=False),
+        kubelet=kubelet_patches(view, host),
     )
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.host_view import HostView
@@ -36,6 +38,7 @@ async def upgrade(context: Context, view: ClusterView, host: HostView, image: Im
     role = "control-plane" if host.is_control_plane else "worker"
     rootfs = paths.rootfs(view.name)
     op = KubeadmUpgrade(rootfs, version, host.name, role, first=first, parts=parts, patches=patches(view, host))
+    op = replace(op, settings_follow=host.name in view.updates.unconfigured)
     await executor.run(host.name, Job(UPGRADE_JOB, identity, op, timeout=900), reason=Reason.KUBEADM_UPGRADE_FAILED)
 
 

@@ -34,6 +34,9 @@ _KUBE_PROXY_SINCE = {28: ("logging",), 29: ("nftables",), 33: ("windowsRunAsServ
 _GATE_UNTIL = {"TTLAfterFinished": 23, "EphemeralContainers": 25}
 """Feature gates that sealos writes into its documents, with the last minor that supports them."""
 
+HOST_SETTINGS_SINCE = 30
+"""First minor from which every kubeadm keeps a host's patches to that host. v1.27 to v1.29 may store them in the cluster, for all hosts."""
+
 _NFTABLES_SINCE = 29
 _NFTABLES_DEFAULT = 31
 _IPVS_DEPRECATED = 35
@@ -81,6 +84,14 @@ def check_kubelet(document: Document, minor: int, where: str, *, strict: bool) -
     """Return the document without the fields that this minor's kubelet does not know. With `strict`, they are errors instead."""
     _check_type(document, "KubeletConfiguration", KUBELET_API, where)
     return _known(document, _KUBELET_SINCE, minor, where, strict=strict)
+
+
+def check_host_kubelet(document: Document, minor: int, where: str) -> None:
+    """Raise FieldError if this minor cannot take these settings of a single host."""
+    if minor < HOST_SETTINGS_SINCE:
+        problem = f"requires Kubernetes v1.{HOST_SETTINGS_SINCE} or later, this cluster is v1.{minor}"
+        raise FieldError(where, problem, remedy="remove it, or set the fields for all hosts in spec.kubeadm.kubelet")
+    check_kubelet(document, minor, where, strict=True)
 
 
 def check_kube_proxy(document: Document, minor: int, where: str, *, strict: bool) -> dict[str, Any]:

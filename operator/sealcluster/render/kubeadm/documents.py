@@ -27,6 +27,7 @@ from sealcluster.render.kubeadm.enforced import enforce_cluster, enforce_init, e
 from sealcluster.render.kubeadm.hardening import harden_cluster, harden_kubelet
 from sealcluster.render.kubeadm.inputs import KEYS_BY_KIND, ClusterInputs, Discovery, FieldError, KubeadmDocuments, NodeInputs
 from sealcluster.render.kubeadm.merge import merge, union
+from sealcluster.render.kubeadm.protection import protect_cluster, shared_protection
 from sealcluster.render.yaml_writer import dump
 
 IMAGE_DOCUMENTS = "etc/kubeadm.yml"
@@ -92,7 +93,7 @@ def init_documents(cluster: ClusterInputs, node: NodeInputs) -> list[dict[str, A
     init = merge({"nodeRegistration": registration_defaults()}, merge(image["init"], user["init"]))
     kubelet = _kubelet(cluster)
     chosen = merge(image["cluster"], user["cluster"])
-    merged = merge(harden_cluster(cluster_defaults(cluster), cluster, chosen, kubelet), chosen)
+    merged = merge(harden_cluster(protect_cluster(cluster_defaults(cluster), cluster), cluster, chosen, kubelet), chosen)
     written = write_documents(
         {
             "init": enforce_init(init, user["init"], cluster, node),
@@ -173,7 +174,8 @@ def _kubelet(cluster: ClusterInputs) -> dict[str, Any]:
     image = check_kubelet(cluster.image_documents.kubelet, cluster.minor, IMAGE_DOCUMENTS, strict=False)
     enforced = enforced_kubelet(cluster)
     reject_conflicts(user, enforced, "spec.kubeadm.kubelet")
-    merged = merge(merge(harden_kubelet(KUBELET_DEFAULTS, cluster), merge(image, user)), enforced)
+    defaults = harden_kubelet(KUBELET_DEFAULTS, cluster) | shared_protection(cluster)
+    merged = merge(merge(defaults, merge(image, user)), enforced)
     return {"apiVersion": KUBELET_API, "kind": "KubeletConfiguration", **merged}
 
 

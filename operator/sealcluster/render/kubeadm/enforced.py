@@ -66,7 +66,7 @@ def enforce_cluster(document: dict[str, Any], user: dict[str, Any], cluster: Clu
 def _enforce_registration(
     document: dict[str, Any], user: dict[str, Any], key: str, cluster: ClusterInputs, node: NodeInputs, *, control_plane: bool
 ) -> dict[str, Any]:
-    """Return the document with this host's name, address, CRI socket and taints in its nodeRegistration. `key` is init or join."""
+    """Return the document with this host's name, address, CRI socket and taints, and its patches. `key` is init or join."""
     where = f"spec.kubeadm.{key}.nodeRegistration"
     own = user.get("nodeRegistration", {})
     enforced: dict[str, Any] = {"name": node.name, "criSocket": node.cri_socket}
@@ -85,7 +85,8 @@ def _enforce_registration(
     enforced["kubeletExtraArgs"] = [{"name": name, "value": value} for name, value in flags.items()]
     registration = merge(document.get("nodeRegistration", {}), enforced)
     _enforce_taints(registration, cluster, node, control_plane=control_plane)
-    return {**document, "nodeRegistration": registration}
+    patches = {"patches": {"directory": node.patches}} if node.patches else {}
+    return {**document, "nodeRegistration": registration, **patches}
 
 
 def enforce_init(document: dict[str, Any], user: dict[str, Any], cluster: ClusterInputs, node: NodeInputs) -> dict[str, Any]:

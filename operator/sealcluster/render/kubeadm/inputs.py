@@ -106,6 +106,8 @@ class NodeInputs:
     """Second address of the Node, with dual stack."""
     pin_name: bool = True
     """False for documents that another tool applies: it names the Node itself."""
+    patches: str = ""
+    """Directory of kubeadm's patches that replaces the one in the documents. Empty: that one stays."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,6 +150,8 @@ class ClusterInputs:
     """Enables the audit log, with the policy at /etc/kubernetes/audit-policy.yml."""
     hardened: bool = False
     """Adds the hardened defaults (`hardening`)."""
+    protects_hosts: bool = False
+    """Adds the defaults that protect hosts (`protection`)."""
     api_server_files: Mapping[str, str] = field(default_factory=dict)
     """Paths of the files of spec.apiServer, by the flag that names them."""
     image_documents: KubeadmDocuments = KubeadmDocuments()

@@ -1,4 +1,4 @@
-"""Finds values in `spec.kubeadm` that kubeadm cannot decode, and fields that it would ignore. Pure.
+"""Finds values in `spec.kubeadm` and `spec.hosts[].kubelet` that kubeadm cannot decode, and fields that it would ignore. Pure.
 
 kubeadm converts nothing: `maxPods: "200"` ends it, but only on a host that is set up already. No message quotes a value.
 """
@@ -56,18 +56,25 @@ def type_errors(spec: SealClusterSpec, record: StateRecord | None = None) -> lis
     """
     in_use = record.accepted.get("kubeadm", {}) if record is not None and record.init.initialized else {}
     changed = {key: document for key, document in spec.kubeadm.dump().items() if document != in_use.get(key)}
-    return [finding.error for key in changed for finding in _findings(key, changed[key]) if not finding.unknown_field]
+    found = [*(finding for key in changed for finding in _findings(key, changed[key])), *_findings_of_hosts(spec)]
+    return [finding.error for finding in found if not finding.unknown_field]
 
 
 def unknown_fields(spec: SealClusterSpec) -> list[FieldError]:
     """Returns a warning for each field that kubeadm would ignore. A newer Kubernetes than we know may have it."""
     found = [(key, finding) for key, document in spec.kubeadm.dump().items() for finding in _findings(key, document)]
+    found += [("kubelet", finding) for finding in _findings_of_hosts(spec)]
     # Outside of lists, `convert` refuses the unknown fields of kubeadm's own documents.
     return [finding.error for key, finding in found if finding.unknown_field and (key not in KINDS or "[" in finding.error.field)]
 
 
 def _findings(key: str, document: Mapping[str, Any]) -> Iterator[_Finding]:
     return _check(document, _TYPES[key], f"spec.kubeadm.{key}")
+
+
+def _findings_of_hosts(spec: SealClusterSpec) -> Iterator[_Finding]:
+    for index, host in enumerate(spec.hosts):
+        yield from _check(host.kubelet, KUBELET, f"spec.hosts[{index}].kubelet")
 
 
 def _check(value: Any, kind: Any, path: str) -> Iterator[_Finding]:

@@ -14,6 +14,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS
 from sealcluster.render.kubeadm.documents import parse_documents
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
+from sealcluster.rules.kubelet_settings import own_settings
 from sealcluster.rules.preflight.report_line import Check
 
 MIN_FREE_MIB = 2048
@@ -30,7 +31,7 @@ _THRESHOLD = re.compile(rf"([0-9]{{1,15}}(?:\.[0-9]{{1,9}})?)(%|{'|'.join(_UNITS
 
 def check_disks(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check /var/lib, and the directories of the kubelet and containerd if they have file systems of their own."""
-    thresholds = _eviction_thresholds(view)
+    thresholds = _eviction_thresholds(view, host)
     for path in (DATA, *_SIGNALS.values()):
         disk = facts.disks.get(path)
         if disk is None:
@@ -99,10 +100,10 @@ def _installation_mib(view: ClusterView, host: HostView) -> int:
     return MIN_FREE_MIB + (REGISTRY_MIB if is_registry_host else 0)
 
 
-def _eviction_thresholds(view: ClusterView) -> dict[str, Any]:
-    """Merge evictionHard as the kubelet's configuration does: our defaults, then the image, then the spec."""
+def _eviction_thresholds(view: ClusterView, host: HostView) -> dict[str, Any]:
+    """Merge evictionHard as the kubelet's configuration does: our defaults, the image, the cluster, then the host."""
     thresholds: dict[str, Any] = {}
-    for settings in (KUBELET_DEFAULTS, kubelet_settings_of_image(view), view.spec.kubeadm.kubelet):
+    for settings in (KUBELET_DEFAULTS, kubelet_settings_of_image(view), view.spec.kubeadm.kubelet, own_settings(host)):
         layer = settings.get("evictionHard")
         if isinstance(layer, dict):
             thresholds.update(layer)

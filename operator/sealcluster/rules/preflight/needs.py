@@ -15,6 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
+from sealcluster.rules.kubelet_settings import own_settings, settings_error
 from sealcluster.rules.load_balancer import HAPROXY, balancer
 from sealcluster.rules.preflight.commands import how_to_install
 from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
@@ -70,7 +71,8 @@ def _file_names_in(images: Sequence[ImageInfo]) -> set[str]:
 
 def _check_swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Warn of swap that the spec does not allow. It is no error, because most images turn swap off."""
-    if facts.swap_mib and view.spec.kubeadm.kubelet.get("failSwapOn") is not False:
+    fails_with_swap = own_settings(host).get("failSwapOn", view.spec.kubeadm.kubelet.get("failSwapOn"))
+    if facts.swap_mib and fails_with_swap is not False:
         consequence = "kubelet does not start unless the image turns swap off or allows it"
         yield Check(
             host.name,
@@ -82,6 +84,13 @@ def _check_swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator
             message=f"{facts.swap_mib} MiB of swap are on: {consequence}",
             remedy="turn it off (swapoff -a, and in /etc/fstab), or set failSwapOn: false in spec.kubeadm.kubelet",
         )
+
+
+def _check_kubelet_settings(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the spec's Kubernetes can take the kubelet settings of a host that has not joined."""
+    error = None if view.joined(host) else settings_error(view, host)
+    if error is not None:
+        yield Check(host.name, "kubelet-settings", ok=False, reason=error.reason, message=error.message, remedy=error.remedy)
 
 
 def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -195,6 +204,7 @@ LATER_NEEDS = (
     _check_dual_stack,
     _check_kubeadm_tools,
     _check_swap,
+    _check_kubelet_settings,
     _check_noexec,
     _check_data_directories,
     _check_name_resolution,

@@ -39,6 +39,7 @@ def plan_digest(view: ClusterView) -> str:
             images = tuple(final_rootfs if image.type == "rootfs" else image for image in images)
         parts += [arch, Revision(images).digest]
     parts += [view.updates.control_plane_settings, task_text(view) or "", *_file_settings(view)]
+    parts += sorted(f"{host.name}={host.kubelet_text}" for host in view.spec.hosts if host.kubelet_text)
     return digest(*parts)[:PLAN_DIGEST_LENGTH]
 
 

@@ -21,6 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import init_documents
 from sealcluster.render.kubeadm.inputs import KubeadmDocuments
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.kubelet_settings import applied_own_settings, own_settings
 from sealcluster.rules.rollout.progress import earlier_update_failed
 
 CHECK_ACTION = "check-flags"
@@ -45,6 +46,8 @@ _GATE_FIELDS = {
     "kubelet.featureGates": "kubelet",
     "kubeProxy.featureGates": "kube-proxy",
 }
+_KUBELET_GATES = "spec.kubeadm.kubelet.featureGates"
+_HOST_GATES = "spec.hosts[].kubelet.featureGates"
 _DROPPED_BY_UPGRADE = ("container-runtime", "pod-infra-container-image")
 """Flags that `KubeadmUpgrade` takes out of a host's `KUBELET_FLAGS`."""
 
@@ -62,7 +65,30 @@ def questions(view: ClusterView) -> tuple[Question, ...]:
     if not set(stored) <= set(running):
         found += _by_program(stored)
     found += _by_program(_wanted_settings(view))
+    found += _gates_of_hosts(view)
     return tuple(dict.fromkeys(found))
+
+
+def _gates_of_hosts(view: ClusterView) -> list[Question]:
+    """Return the feature gates of each host that has its own, or is to get them, together with those of the cluster.
+
+    Gates depend on each other, so each host's are a question of their own. Hosts with the same gates share it.
+    """
+    found = []
+    for host in view.desired:
+        for own, shared in ((applied_own_settings(host), _running_settings), (own_settings(host), _wanted_settings)):
+            gates = _own_gates(own)
+            if not gates:
+                continue
+            of_cluster = {setting.name: setting for setting in shared(view) if setting.path == _KUBELET_GATES}
+            found.append(tuple((of_cluster | {gate.name: gate for gate in gates}).values()))
+    return found
+
+
+def _own_gates(settings: Mapping[str, Any]) -> list[Setting]:
+    """Return the feature gates in a host's own settings. The host may have written them, so only plain words count."""
+    pairs = [(name, value) for name, value in _pairs(settings.get("featureGates")) if f"{name}{value}".isalnum()]
+    return [Setting("kubelet", name, value.lower(), True, _HOST_GATES) for name, value in pairs[:MAX_STORED]]
 
 
 def _by_program(settings: Sequence[Setting]) -> list[Question]:
@@ -132,7 +158,8 @@ def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
     if answers is None or not answers.refused:
         return
     refused = [setting for setting in _settings_to_check(view) if setting.key in answers.refused]
-    in_use = (*_running_settings(view), *(view.cluster.stored_settings or ()))
+    of_hosts = (gate for host in view.desired for gate in _own_gates(applied_own_settings(host)))
+    in_use = (*_running_settings(view), *(view.cluster.stored_settings or ()), *of_hosts)
     wanted = _wanted_settings(view)
     refusals = []
     remedies = []
@@ -159,7 +186,8 @@ def unchecked_flags(view: ClusterView) -> Iterator[str]:
 def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
     """Return what a person can do about a refused setting. It is in use if the hosts already run with it."""
     if not is_in_use:
-        return f"correct {setting.name} in spec.kubeadm, or remove it"
+        field = "spec.hosts[].kubelet" if setting.path == _HOST_GATES else "spec.kubeadm"
+        return f"correct {setting.name} in {field}, or remove it"
     go_back = f"set spec.images back to {view.state.version}"
     if setting.path.endswith(_ETCD_FLAGS):
         return f"{go_back}, because the settings of etcd cannot be changed"

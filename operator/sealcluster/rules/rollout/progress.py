@@ -11,6 +11,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT, SETTINGS_JOB, UPDATE_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import cordoned
+from sealcluster.rules.kubelet_settings import fields_that_need_a_drain, kubelet_has_refused
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.rollout.operating_system import reason_for_os_work, task_due
 
@@ -23,7 +24,14 @@ def needs_drain(view: ClusterView, host: HostView) -> bool:
         return False
     if host.entry is not None and host.entry.drained_for_update:
         return False
-    return reason_for_os_work(view, host) is not None
+    return reason_for_os_work(view, host) is not None or bool(narrowing_settings(view, host))
+
+
+def narrowing_settings(view: ClusterView, host: HostView) -> list[str]:
+    """Return the kubelet settings for which the host has to be drained. A host that has refused them takes pods until the next try."""
+    if not needs_settings(view, host) or kubelet_has_refused(view, host):
+        return []
+    return fields_that_need_a_drain(view, host)
 
 
 def waits_for_update(view: ClusterView, host: HostView) -> bool:

@@ -95,7 +95,7 @@ reset_kubeadm() {
 		remove_tree "$path"
 	done
 	disown_etcd_data
-	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting"
+	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting" "$S/patches" "$S/kubelet-former"
 	restore_foreign_files
 }
 
@@ -113,6 +113,34 @@ as_node() {
 require_patches() {
 	[ -z "$patches" ] || [ -d "$R$patches" ] ||
 		fail "applying kubeadm's patches: $patches (patches.directory in spec.kubeadm) is missing; restore it, or create it empty to drop the patches" 66
+}
+
+# Writes this host's patches of the kubelet's settings. They stay, so that an upgrade keeps the settings that the host has.
+put_kubelet_patches() {
+	for layer in 1-defaults 3-host; do
+		patch_file=$S/patches/$layer/kubeletconfiguration+merge.json
+		if [ -s "in/patch-${layer#*-}" ]; then
+			mkdir -p "${patch_file%/*}" && chmod 700 "$S/patches" && cp "in/patch-${layer#*-}" in/patch && sync in/patch && mv in/patch "$patch_file" &&
+				flush_tree "$S/patches" || fail "writing $patch_file failed: $(disk_usage "$S")"
+		else
+			rm -rf "${patch_file%/*}"
+		fi
+	done
+	has_kubelet_patches || rm -rf "$S/patches"
+}
+
+has_kubelet_patches() {
+	[ -d "$S/patches/1-defaults" ] || [ -d "$S/patches/3-host" ]
+}
+
+# kubeadm takes only one directory, and applies its subdirectories in alphabetical order. So if the host has patches of ours, the user's are
+# copied between them, and `patches` then names that directory.
+combine_patches() {
+	has_kubelet_patches || return 0
+	require_patches
+	rm -rf "$S/patches/2-user" && { [ -z "$patches" ] || cp -R -L "$R$patches/." "$S/patches/2-user"; } ||
+		fail "applying kubeadm's patches: copying $patches to $S/patches failed"
+	patches=${S#"$R"}/patches
 }
 
 # kubeadm_upgrade <argument>...: runs `kubeadm upgrade` without these checks:

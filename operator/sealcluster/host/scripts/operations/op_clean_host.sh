@@ -72,6 +72,13 @@ restore=$R/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf
 rm -f "$restore"
 rmdir "${restore%/*}" 2>/dev/null
 as_claimed "$R/etc/sysctl.d/99-zzz-override_cilium.conf" || rm -f "$R/etc/sysctl.d/99-zzz-override_cilium.conf"
+# The kubelet writes this file to have time for its pods at a shutdown.
+delay=etc/systemd/logind.conf.d/99-kubelet.conf
+if [ -e "$R/$delay" ] && ! as_claimed "$R/$delay"; then
+	rm -f "$R/$delay"
+	cut -f 1 "$S/picture" 2>/dev/null | grep -q -x -F "${delay%/*}" || rmdir "$R/${delay%/*}" 2>/dev/null
+	systemctl kill -s HUP --kill-who=main systemd-logind.service 2>/dev/null
+fi
 remove_copies
 systemctl daemon-reload
 

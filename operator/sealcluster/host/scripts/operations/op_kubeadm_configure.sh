@@ -1,6 +1,6 @@
 # Applies changed documents of kubeadm to the host's static pods and its kubelet.
-# Uses: kubeadm kubelet leave staging upgrade api_server_files
-# Inputs: root node hardened patches in/config in/trial in/files
+# Uses: kubeadm kubelet kubelet_settings leave staging upgrade api_server_files
+# Inputs: root node hardened patches states in/config in/trial in/files in/patch-defaults in/patch-host
 
 # A phase that is run by its name ignores skipPhases.
 without_kube_proxy() {
@@ -32,9 +32,13 @@ kubeadm=$R$root/bin/kubeadm
 require_patches
 put_all "$R" || fail "changing settings: writing the API server's files failed: $(disk_usage "$R/etc")"
 undo_interrupted_trial
+begin_kubelet_change "$states"
+put_kubelet_patches
+combine_patches
 await_restart
 [ ! -s in/trial ] || try_api_files
 if [ -s in/config ]; then
+	keep_stored_kubelet_settings
 	store_api_files in/config
 	as_node "$kubeadm" init phase upload-config all --config in/config || exit
 	without_kube_proxy || as_node "$kubeadm" init phase addon kube-proxy --config in/config || exit
@@ -47,4 +51,4 @@ if [ -s in/config ]; then
 	remove_unused_api_files
 fi
 [ -z "$hardened" ] || protect_node_files
-restart_kubelet
+end_kubelet_change

@@ -1,9 +1,11 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
 # Uses: kubeadm rebuild images api_server_files
-# Inputs: directory hardened snapshot member peer version in/config in/files
+# Inputs: directory hardened snapshot member peer version patches in/config in/files in/patch-defaults in/patch-host
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
 put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
+put_kubelet_patches
+combine_patches
 cp in/config "$keep/kubeadm-init.yaml" && chmod 600 "$keep/kubeadm-init.yaml" || fail "initializing: writing the configuration failed"
 # Older releases of kubeadm start kubelet before they write the first static pod. kubelet watches this directory only if it exists then.
 # Otherwise it finds the pods up to 20 seconds later.

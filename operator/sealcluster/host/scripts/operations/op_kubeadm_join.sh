@@ -1,6 +1,6 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
 # Uses: kubeadm managed hosts api_server_files
-# Inputs: role server hardened own_address api_name api_port in/config in/discovery in/files in/remove
+# Inputs: role server hardened own_address api_name api_port patches in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
 # answers. Otherwise it would first ask for a certificate, with growing delays while the host's own API server starts.
@@ -42,6 +42,8 @@ await_balancer() {
 }
 
 put_all "$R" || fail "joining: writing the files of the static pods failed"
+put_kubelet_patches
+combine_patches
 ignored=SystemVerification skip=''
 if [ "$role" = worker ]; then
 	record_managed

@@ -1,6 +1,6 @@
 # Runs `kubeadm upgrade`, and keeps what a return to the version before needs.
-# Uses: store images kubeadm leave staging
-# Inputs: root version node role first parts patches images
+# Uses: store images kubeadm kubelet_settings leave staging
+# Inputs: root version node role first parts patches images settings_follow
 
 # Keeps the static pods of the version before, and the etcdutl of its etcd. The copies are those that kubeadm wrote last, and an upgrade changes
 # them at its end: an interrupted one finds them as they were.
@@ -18,6 +18,9 @@ keep_previous() {
 	find "$S/manifests" -maxdepth 1 -name 'v*' -mtime +90 -exec rm -rf {} +
 }
 require_patches
+combine_patches
+# kubeadm writes the settings that the cluster stores, which may be new to this host.
+if [ -n "$settings_follow" ]; then keep_kubelet_settings; else forget_former_kubelet_settings; fi
 await_restart
 [ "$role" != control-plane ] || keep_previous || fail "upgrading: copying the static pod manifests failed: $(disk_usage "$S")"
 

@@ -109,6 +109,16 @@ show owner "$S/owner"
 show fence "$S/fence"
 show generation "$S/generation"
 show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
+show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
+[ -d "$S/patches/1-defaults" ] && section kubelet-defaults
+section kubelet-capacity
+# Until the kubelet has started with new settings, the former ones count.
+for f in "$S/kubelet-former/config.yaml" "$R/var/lib/kubelet/config.yaml"; do
+	[ -e "$f" ] || continue
+	awk '/^[^ -]/ { wanted = /^(kind|maxPods|podsPerCore|evictionHard|(kube|system)Reserved|reserved(Memory|SystemCPUs)):/ ||
+		/^(cpu|memory|topology)Manager(Policy|PolicyOptions|Scope):/ } wanted' "$f" 2>/dev/null
+	break
+done
 section journal
 if [ -r "$S/journal" ]; then
 	latest_entries

@@ -1,0 +1,103 @@
+# Changes the kubelet's settings, and takes them back if it does not start with them.
+# Uses: kubelet api_server_files
+
+# Until a kubelet has started with new settings, this directory has the former ones: `config.yaml`, the host's `patches`, and the ConfigMap
+# that the cluster had `stored`. `states` exists from the start of the change, and names the files that differ between the two.
+former_kubelet=$S/kubelet-former
+kubelet_config=$R/var/lib/kubelet/config.yaml
+
+# Keeps the settings with which the kubelet runs, unless an earlier job has done so.
+keep_kubelet_settings() {
+	[ ! -d "$former_kubelet" ] && [ -e "$kubelet_config" ] || return 0
+	keeping=$former_kubelet.new
+	rm -rf "$keeping" && mkdir "$keeping" && cp -p "$kubelet_config" "$keeping/" &&
+		{ [ ! -d "$S/patches" ] || cp -R -p "$S/patches" "$keeping/"; } && flush_tree "$keeping" && mv "$keeping" "$former_kubelet" && sync "$S" ||
+		fail "keeping the kubelet's settings failed: $(disk_usage "$S")"
+}
+
+# begin_kubelet_change <files of the CPU and memory managers>: first undoes a change that was interrupted, as by a power cut.
+begin_kubelet_change() {
+	if [ -e "$former_kubelet/states" ] && ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config"; then
+		put_former_kubelet_config
+		systemctl restart kubelet.service
+		[ ! -e "$R/etc/kubernetes/manifests/kube-apiserver.yaml" ] || : >"$S/restarting"
+	fi
+	keep_kubelet_settings
+	[ -d "$former_kubelet" ] || return 0
+	printf '%s\n' "$1" >"$former_kubelet/states" && sync "$former_kubelet/states" || fail "keeping the kubelet's settings failed: $(disk_usage "$S")"
+}
+
+# Keeps the ConfigMap from which hosts get the kubelet's settings when they join or are upgraded. Up to v1.23, its name has the version.
+keep_stored_kubelet_settings() {
+	[ -d "$former_kubelet" ] && [ ! -e "$former_kubelet/stored" ] || return 0
+	in_kube_system get configmap kubelet-config kubelet-config-1.23 --ignore-not-found -o yaml >in/kubelet-stored ||
+		fail "changing settings: reading the ConfigMap kubelet-config failed"
+	sed '/^    \(resourceVersion\|uid\): /d' in/kubelet-stored >in/kubelet-kept && sync in/kubelet-kept && mv in/kubelet-kept "$former_kubelet/stored" ||
+		fail "keeping the kubelet's settings failed: $(disk_usage "$S")"
+}
+
+# The CPU and memory managers refuse a file from another policy. A running kubelet would write it again.
+delete_manager_states() {
+	read -r outdated_states <"$former_kubelet/states"
+	[ -n "$outdated_states" ] || return 0
+	systemctl stop kubelet.service
+	for state_file in $outdated_states; do
+		rm -f "$R/var/lib/kubelet/$state_file"
+	done
+}
+
+put_former_kubelet_config() {
+	delete_manager_states
+	rm -rf "$S/patches" && { [ ! -d "$former_kubelet/patches" ] || { cp -R -p "$former_kubelet/patches" "$S/" && flush_tree "$S/patches"; }; } &&
+		cp -p "$former_kubelet/config.yaml" "$kubelet_config.new" && sync "$kubelet_config.new" && mv "$kubelet_config.new" "$kubelet_config" ||
+		fail "restoring the kubelet's settings failed: $(disk_usage "$R/var/lib/kubelet")"
+}
+
+# Restarts the kubelet, and waits for the end of its start. Otherwise prints why it does not start, and fails.
+# Its health port opens before the CPU and memory managers and the reservations are checked. The socket for device plugins is made after them.
+start_kubelet_fully() {
+	systemctl stop kubelet.service
+	: >in/kubelet-stopped
+	kubelet_stopped=$(date +%s.%6N)
+	systemctl daemon-reload
+	systemctl reset-failed kubelet.service 2>/dev/null
+	systemctl restart kubelet.service 2>&1 || return 1
+	good_looks=0
+	for _ in $(seq 120); do
+		sleep 1
+		if [ "$(systemctl show -p NRestarts --value kubelet.service)" != 0 ] || [ "$(systemctl show -p SubState --value kubelet.service)" = auto-restart ]; then
+			kubelet_reason --since "@$kubelet_stopped"
+			return 1
+		fi
+		[ -z "$(find "$R/var/lib/kubelet/device-plugins/kubelet.sock" -newer in/kubelet-stopped 2>/dev/null)" ] || good_looks=$((good_looks + 1))
+		[ "$good_looks" -lt 2 ] || return 0
+	done
+	printf 'its start has not ended after 2 minutes: %s\n' "$(kubelet_reason --since "@$kubelet_stopped")"
+	return 1
+}
+
+# Starts the kubelet with the settings that kubeadm has written. If it refuses them and runs with the former ones, ends the job with 78.
+end_kubelet_change() {
+	if [ ! -d "$former_kubelet" ]; then
+		restart_kubelet
+		return
+	fi
+	delete_manager_states
+	if refusal=$(start_kubelet_fully); then
+		sync "$kubelet_config" && forget_former_kubelet_settings
+		return
+	fi
+	put_former_kubelet_config
+	second_refusal=$(start_kubelet_fully) || fail "kubelet does not start: $refusal; nor does it with its former settings: $second_refusal"
+	if [ -s "$former_kubelet/stored" ]; then
+		in_kube_system replace -f "$former_kubelet/stored" >/dev/null || fail "kubelet does not start: $refusal; restoring the ConfigMap kubelet-config failed"
+	fi
+	forget_former_kubelet_settings
+	fail "kubelet does not start: $refusal" 78
+}
+
+# The directory goes in one step, because half of it would be put back one day.
+forget_former_kubelet_settings() {
+	[ -d "$former_kubelet" ] || return 0
+	rm -rf "$former_kubelet.new" && mv "$former_kubelet" "$former_kubelet.new" && rm -rf "$former_kubelet.new" && sync "$S"
+}

@@ -1,0 +1,110 @@
+"""New settings of a kubelet: the host's patches, the files of its managers, and the return to the former settings."""
+
+import pytest
+import yaml
+
+from sealcluster.core.ops import KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches
+from sealcluster.core.ports import FactsQuery
+from sealcluster.rules.kubelet_capacity import CPU_STATE, FIELDS
+from sshkit.ops import ROOT, do, done
+
+CONFIG = "/var/lib/kubelet/config.yaml"
+FORMER = "kind: KubeletConfiguration\nmaxPods: 7\n"
+BAD = KubeletPatches(own='{"refused": true}')
+
+KUBEADM = """#!/bin/sh
+for word; do
+	case $word in --patches=*) find "${word#*=}" -type f | sort | xargs awk 1 >@ROOT@/var/lib/kubelet/config.yaml ;; esac
+done
+[ ! -e @ROOT@/power-cut ]
+"""
+SYSTEMCTL = """#!/bin/sh
+kubelet=@ROOT@/var/lib/kubelet
+case $* in
+*NRestarts*) grep -c refused $kubelet/config.yaml; exit ;;
+'restart kubelet.service') sleep 0.1; grep -q refused $kubelet/config.yaml || touch $kubelet/device-plugins/kubelet.sock; exit ;;
+*kubelet* | daemon-reload) exit ;;
+esac
+"""
+KUBECTL = """#!/bin/sh
+for last; do :; done
+case $* in
+*'get configmap kubelet-config'*) printf 'items:\\n- metadata:\\n    name: kubelet-config\\n    resourceVersion: "1"\\n' ;;
+*replace*) cp "$last" @ROOT@/replaced ;;
+esac
+"""
+LOG = """\
+Started kubelet.service - kubelet: the Kubernetes node agent.
+E0102 10:00:00.000001      77 kubelet.go:1704] "Failed to start ContainerManager" err=<
+\tcould not restore state from checkpoint
+ >
+E0102 10:00:00.000002      77 reflector.go:200] "Failed to watch" err="connection refused"
+kubelet.service: Main process exited, code=exited, status=1/FAILURE
+kubelet.service: Failed with result 'exit-code'.
+"""
+
+
+@pytest.fixture
+def host(m1):
+    """A host whose kubeadm joins all patches into the kubelet's configuration, and whose kubelet ends if that has the word `refused`."""
+    root = str(m1.box.root)
+    for folder in ("/var/lib/kubelet/device-plugins", f"{ROOT}/bin"):
+        m1.file(folder).mkdir(parents=True, exist_ok=True)
+    m1.file(CONFIG).write_text(FORMER)
+    m1.file("/log").write_text(LOG)
+    others = (m1.box.bin / "systemctl").read_text().partition("\n")[2]
+    tools = {"kubeadm": KUBEADM, "systemctl": SYSTEMCTL + others, "kubectl": KUBECTL, "journalctl": "#!/bin/sh\ncat @ROOT@/log\n"}
+    for name, text in (tools | {"crictl": "#!/bin/sh\n"}).items():
+        m1.box.tool(name, text.replace("@ROOT@", root))
+    m1.file(f"{ROOT}/bin/kubeadm").symlink_to(m1.box.bin / "kubeadm")
+    return m1
+
+
+async def facts(host):
+    return await host.port_.facts(FactsQuery())
+
+
+async def test_the_users_patches_lie_between_ours_and_an_upgrade_keeps_all(host):
+    host.file("/etc/patches").mkdir(parents=True)
+    host.file("/etc/patches/kubeletconfiguration.yaml").write_text("user")
+    await done(host, KubeadmConfigure(ROOT, "w1", patches="/etc/patches", kubelet=KubeletPatches("defaults", "own")))
+    host.file("/etc/patches/kubeletconfiguration.yaml").write_text("edited")
+    await done(host, KubeadmUpgrade(ROOT, "v1.35.2", "w1", patches="/etc/patches"))
+    assert host.file(CONFIG).read_text().split() == ["defaults", "edited", "own"]
+    seen = await facts(host)
+    assert (seen.kubelet_patch, seen.has_kubelet_defaults) == ("own", True)
+    await done(host, KubeadmConfigure(ROOT, "w1", patches="/etc/patches"))
+    assert host.file(CONFIG).read_text().split() == ["edited"]
+    assert not (host.box.state / "patches").exists()
+
+
+async def test_refused_settings_are_taken_back_on_the_host_and_in_the_cluster_with_the_kubelets_reason(host):
+    state = host.file(f"/var/lib/kubelet/{CPU_STATE}")
+    state.touch()
+    result = await do(host, KubeadmConfigure(ROOT, "m1", b"kind: InitConfiguration\n", kubelet=BAD, states=(CPU_STATE,)))
+    assert result.rc == KUBELET_REFUSED
+    assert result.log.endswith('kubelet does not start: "Failed to start ContainerManager" err=< could not restore state from checkpoint >')
+    assert (host.file(CONFIG).read_text(), (await facts(host)).kubelet_patch, state.exists()) == (FORMER, "", False)
+    assert yaml.safe_load(host.file("/replaced").read_text()) == {"items": [{"metadata": {"name": "kubelet-config"}}]}
+
+
+async def test_the_former_settings_outlast_an_interrupted_change(host):
+    host.file("/power-cut").touch()
+    assert (await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))).rc == 1
+    assert "refused" in host.file(CONFIG).read_text()
+    assert (await facts(host)).kubelet_capacity == FORMER.strip()
+    host.file("/power-cut").unlink()
+    assert (await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))).rc == KUBELET_REFUSED
+    assert host.file(CONFIG).read_text() == FORMER
+
+
+async def test_a_kubelet_that_does_not_start_with_its_former_settings_either_is_no_refusal(host):
+    host.file(CONFIG).write_text("refused\n")
+    result = await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))
+    assert (result.rc, "nor does it with its former settings" in result.log) == (1, True)
+
+
+async def test_the_facts_have_exactly_the_fields_that_decide_about_a_drain(host):
+    wanted = {"kind": "KubeletConfiguration", **{name: [{"a": {"b": 1}}] for name in FIELDS}}
+    host.file(CONFIG).write_text(yaml.safe_dump(wanted | {"clusterDNS": ["10.96.0.10"], "staticPodURLHeader": {"a": ["secret"]}}))
+    assert yaml.safe_load((await facts(host)).kubelet_capacity) == wanted

@@ -1,0 +1,253 @@
+"""Kubelet settings: those of single hosts, the defaults that protect hosts, drains for less capacity, and the return from refused ones."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION
+from sealcluster.core.state import StateRecord
+from sealcluster.rules.rollout.approval import plan_digest
+from sealcluster.status.warnings import warnings
+from sim.simulate import job_runs, rows, simulate
+from sim.updates.common import MINUTE, images, push
+from simulator import specs
+from simulator.model import kubelet
+from simulator.model.programs import DROPPED_GATES
+
+NAMES = ("m1", "w1", "w2")
+REFUSED = {"featureGates": {kubelet.UNKNOWN_GATE: True}}
+STATIC = {"cpuManagerPolicy": "static"}
+
+
+def cluster(shared=None, version="v1.34.4", names=NAMES, rollout=None, **own):
+    """A cluster with these settings for all kubelets, and for those of the named hosts."""
+    hosts = [row | {"kubelet": own.get(row["name"])} for row in rows(*names)]
+    return specs.spec(hosts=hosts, images=images(version), kubeadm={"kubelet": shared or {}}, rollout=rollout or {})
+
+
+def setting(sim, field):
+    return {name: kubelet.settings(sim.machine(name)).get(field) for name in sim.nodes()}
+
+
+def steps(sim):
+    """Returns the list to which each drain and each change of settings is added when it begins."""
+    found = []
+
+    def note(report):
+        running = (f"{action.type.name} {action.host}" for action in report.running.values() if action.type.name in ("drain", "configure"))
+        found.extend(step for step in running if step not in found[-1:])
+
+    sim.each.append(note)
+    return found
+
+
+async def problem(sim, reason):
+    generation = sim.desired.generation
+    report = await sim.until(lambda r: r.view.generation == generation and any(p.reason == reason for p in r.problems))
+    return next(p for p in report.problems if p.reason == reason)
+
+
+def test_hosts_keep_their_own_settings_through_changes_and_an_upgrade_and_an_edit_touches_only_its_host():
+    own = {"m1": {"maxPods": 60}, "w1": {"maxPods": 50, "evictionHard": {"memory.available": "200Mi"}}}
+
+    async def scenario(sim):
+        push(sim, "v1.35.2")
+        await sim.settled()
+        assert "settings" not in [step for work in sim.work().values() for step in work], "they have them from the beginning"
+        assert setting(sim, "maxPods") == {"m1": 60, "w1": 50, "w2": None}
+        assert len(setting(sim, "evictionHard")["w1"]) == 4, "the other thresholds stay"
+        await sim.apply(cluster({"maxPods": 200}, **own))
+        await sim.apply(cluster({"maxPods": 200}, "v1.35.2", **own))
+        assert setting(sim, "maxPods") == {"m1": 60, "w1": 50, "w2": 200}
+        await sim.apply(cluster({"maxPods": 200}, "v1.35.2", m1=own["m1"]))
+        assert {name for name, work in sim.work().items() if "settings" in work} == {"w1"}
+        assert setting(sim, "maxPods") == {"m1": 60, "w1": 200, "w2": 200}
+        assert not sim.machine("w1").files.exists(kubelet.OWN_PATCH)
+        await sim.assert_new_operator_is_idle()
+
+    simulate(cluster(**own), scenario)
+
+
+def test_only_hosts_that_lose_capacity_are_drained():
+    async def scenario(sim):
+        await sim.settled()
+        taken = steps(sim)
+        await sim.apply(cluster({"maxPods": 80}, w1={"maxPods": 50}))
+        assert taken == ["drain m1", "configure m1", "configure w1", "drain w2", "configure w2"]
+        assert not any(node.unschedulable for node in sim.kube.nodes.values())
+
+    simulate(cluster(w1={"maxPods": 50}), scenario)
+
+
+@pytest.mark.parametrize("version", ["v1.34.4", "v1.35.2"], ids=["alone", "with an upgrade"])
+def test_the_cpu_and_memory_managers_are_turned_on_and_off(version):
+    async def scenario(sim):
+        push(sim, "v1.35.2")
+        await sim.settled()
+        for shared in ({**STATIC, "memoryManagerPolicy": "Static"}, {}):
+            taken = steps(sim)
+            await sim.apply(cluster(shared, version))
+            assert taken == [f"{step} {name}" for name in NAMES for step in ("drain", "configure")]
+            assert setting(sim, "cpuManagerPolicy") == dict.fromkeys(NAMES, shared.get("cpuManagerPolicy"))
+
+    simulate(cluster(), scenario)
+
+
+def test_a_drained_host_whose_kubelet_refuses_takes_pods_again_and_is_drained_for_the_next_try():
+    async def scenario(sim):
+        await sim.settled()
+        taken = steps(sim)
+        sim.submit(cluster(w1={**STATIC, **REFUSED}))
+        refused = await problem(sim, "SettingsFailed")
+        assert (refused.host, "unrecognized feature gate" in refused.message) == ("w1", True)
+        assert "spec.hosts[w1].kubelet" in refused.remedy
+        await asyncio.sleep(30 * MINUTE)
+        assert taken == ["drain w1", "configure w1"]
+        assert (sim.kube.nodes["w1"].ready, sim.kube.nodes["w1"].unschedulable) == (True, False)
+        assert setting(sim, "cpuManagerPolicy")["w1"] is None
+        await sim.apply(cluster(w1=STATIC))
+        assert taken == ["drain w1", "configure w1"] * 2
+
+    simulate(cluster(), scenario)
+
+
+def test_a_host_that_joins_after_a_refusal_gets_the_former_settings():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster(REFUSED))
+        await problem(sim, "SettingsFailed")
+        sim.submit(cluster(REFUSED, names=(*NAMES, "w3")))
+        await asyncio.sleep(20 * MINUTE)
+        assert setting(sim, "featureGates") == dict.fromkeys((*NAMES, "w3"))
+        assert all(node.ready for node in sim.kube.nodes.values())
+
+    simulate(cluster(), scenario)
+
+
+def test_settings_that_are_refused_during_an_upgrade_are_taken_back_too():
+    async def scenario(sim):
+        push(sim, "v1.35.2")
+        await sim.settled()
+        sim.submit(cluster(version="v1.35.2", w1={**STATIC, "kubeReserved": {"memory": "1Gi"}}))
+        assert "static policy requires" in (await problem(sim, "SettingsFailed")).message
+        assert sim.machine("w1").units.active("kubelet")
+        await sim.apply(cluster(version="v1.35.2", w1=STATIC))
+        assert setting(sim, "cpuManagerPolicy")["w1"] == "static"
+
+    simulate(cluster(), scenario)
+
+
+@pytest.mark.parametrize("seconds", [1, 8])
+def test_a_change_goes_on_after_the_host_was_lost_for_a_while(seconds):
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster(w1=STATIC))
+        await job_runs(sim, "w1", "settings")
+        await asyncio.sleep(seconds)
+        sim.model.power_off(sim.machine("w1"))
+        await asyncio.sleep(10 * MINUTE)
+        sim.model.power_on(sim.machine("w1"))
+        await sim.settled()
+        assert (setting(sim, "cpuManagerPolicy")["w1"], kubelet.refusal(sim.machine("w1"))) == ("static", "")
+
+    simulate(cluster(), scenario)
+
+
+def test_a_restore_leaves_the_settings_of_hosts_as_they_are():
+    async def scenario(sim):
+        await sim.settled()
+        await sim.apply(cluster(w1={"maxPods": 50}))
+        request = f"m1/{sim.machine('m1').snapshots[0].revision}"
+        await sim.apply(cluster(w1={"maxPods": 50}), annotations={RESTORE_ANNOTATION: request})
+        await sim.until(lambda r: r.ready and r.view.state.restore.request and not r.view.state.restore.pending)
+        assert "settings" not in sim.work().get("w1", ())
+        assert setting(sim, "maxPods") == {"m1": None, "w1": 50, "w2": None}
+
+    simulate(cluster(), scenario)
+
+
+def test_the_edit_of_one_host_needs_a_new_approval():
+    manual = {"approval": "Manual"}
+
+    async def scenario(sim):
+        approved = {APPROVE_ANNOTATION: plan_digest((await sim.settled()).view)}
+        sim.submit(cluster(rollout=manual, w1={"maxPods": 200}), annotations=approved)
+        await problem(sim, "AwaitingApproval")
+        await sim.apply(cluster(rollout=manual, w1={"maxPods": 200}), annotations={APPROVE_ANNOTATION: plan_digest(sim.last.view)})
+        assert setting(sim, "maxPods")["w1"] == 200
+
+    simulate(cluster(rollout=manual), scenario)
+
+
+def test_the_feature_gate_of_one_worker_stops_an_upgrade_before_it_begins():
+    own = {"featureGates": {DROPPED_GATES[0]: True}}
+
+    async def scenario(sim):
+        push(sim, "v1.35.2")
+        await sim.settled()
+        taken = steps(sim)
+        for settings in (own, None):  # the host is upgraded with the gates that it has
+            sim.submit(cluster(version="v1.35.2", w1=settings))
+            refused = await problem(sim, "UpgradeNotSupported")
+            assert f"{DROPPED_GATES[0]} (spec.hosts[].kubelet.featureGates)" in refused.message
+        assert taken == []
+
+    simulate(cluster(w1=own), scenario)
+
+
+def test_settings_of_a_host_are_refused_before_v1_30_and_the_smallest_reservation_applies():
+    async def scenario(sim):
+        push(sim, "v1.29.4")
+        await sim.settled()
+        assert setting(sim, "kubeReserved") == {name: {"cpu": "100m", "memory": "256Mi"} for name in NAMES}
+        sim.work()
+        sim.submit(cluster(version="v1.29.4", names=(*NAMES, "w3"), w1={"maxPods": 5}, w3={"maxPods": 5}))
+        await asyncio.sleep(5 * MINUTE)
+        assert {p.host for p in sim.last.problems if "requires Kubernetes v1.30" in p.message} == {"w1", "w3"}
+        assert sim.work() == {}
+
+    simulate(cluster(version="v1.29.4"), scenario)
+
+
+def test_a_flag_that_wins_and_too_many_pods_are_named():
+    async def scenario(sim):
+        await sim.settled()
+        sim.machine("w1").kubelet_flags = "--max-pods=20 --v=2"
+        report = await sim.apply(cluster(w1={"maxPods": 300}))
+        first, second = (text for text in warnings(report.view) if text.startswith("spec.hosts[w1].kubelet.maxPods"))
+        assert "remove the flag --max-pods" in first
+        assert "only 253 pods" in second
+
+    simulate(cluster(), scenario)
+
+
+def test_a_new_cluster_protects_each_host_by_its_size_unless_it_has_settings_of_its_own():
+    by_priority = [{"priority": 0, "shutdownGracePeriodSeconds": 20}]
+
+    async def scenario(sim):
+        await sim.settled()
+        usual = {"cpu": "100m", "memory": "832Mi"}
+        assert setting(sim, "kubeReserved") == {"m1": usual, "w1": None, "w2": usual}
+        assert setting(sim, "shutdownGracePeriod") == {"m1": "30s", "w1": None, "w2": "30s"}
+        sim.machine("w2").hardware = replace(sim.machine("w2").hardware, memory_mib=65536)
+        await sim.assert_new_operator_is_idle()
+
+    simulate(cluster(w1={"systemReserved": {"memory": "1Gi"}, "shutdownGracePeriodByPodPriority": by_priority}), scenario)
+
+
+def test_an_earlier_cluster_gets_no_protection_until_it_is_edited_and_then_after_drains():
+    async def scenario(sim):
+        await sim.settled()
+        await sim.operators[-1].kill()
+        sim.management.state = replace(StateRecord.loads(sim.management.state), protects_hosts=False).dumps()
+        sim.start()
+        names = (*NAMES, "w3")
+        await sim.apply(cluster({"maxPods": 200}, names=names))
+        assert setting(sim, "kubeReserved") == setting(sim, "shutdownGracePeriod") == dict.fromkeys(names)
+        assert "terminated-pod-gc-threshold" not in sim.kube.settings
+        taken = steps(sim)
+        await sim.apply(cluster({"maxPods": 200, "kubeReserved": {"cpu": "100m", "memory": "1Gi"}}, names=names))
+        assert taken == [f"{step} {name}" for name in names for step in ("drain", "configure")]
+
+    simulate(cluster(), scenario)
