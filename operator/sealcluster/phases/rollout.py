@@ -328,8 +328,9 @@ class Rollout(Phase):
             if action is not None:
                 yield action
             if _takes_pods_after_refusal(view, host):
-                why = "its kubelet has its former settings again"
-                yield replace(self._uncordon_action(view, host), why=why)
+                # It does not wait for the Node to be Ready, because a command ends as soon as only a person can go on.
+                waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
+                yield Action(self.name, UNCORDON, host.name, why="its kubelet has its former settings again", waiting_for=waiting_for)
         for name in unreachable:
             yield Action(self.name, UNCORDON, name, why=BEGUN, waiting_for=waits.ITS_ANSWER, watch=(name,))
 

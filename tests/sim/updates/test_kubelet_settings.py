@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION
+from sealcluster.cli.session import is_finished
 from sealcluster.core.state import StateRecord
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.warnings import warnings
@@ -98,6 +99,8 @@ def test_a_drained_host_whose_kubelet_refuses_takes_pods_again_and_is_drained_fo
     async def scenario(sim):
         await sim.settled()
         taken = steps(sim)
+        at_the_end = []
+        sim.each.append(lambda r: at_the_end.append(sim.kube.nodes["w1"].unschedulable) if r.blocked and is_finished(r) else None)
         sim.submit(cluster(w1={**STATIC, **REFUSED}))
         refused = await problem(sim, "SettingsFailed")
         assert (refused.host, "unrecognized feature gate" in refused.message) == ("w1", True)
@@ -105,6 +108,7 @@ def test_a_drained_host_whose_kubelet_refuses_takes_pods_again_and_is_drained_fo
         await asyncio.sleep(30 * MINUTE)
         assert taken == ["drain w1", "configure w1"]
         assert (sim.kube.nodes["w1"].ready, sim.kube.nodes["w1"].unschedulable) == (True, False)
+        assert set(at_the_end) == {False}, "a command does not end before that"
         assert setting(sim, "cpuManagerPolicy")["w1"] is None
         await sim.apply(cluster(w1=STATIC))
         assert taken == ["drain w1", "configure w1"] * 2
