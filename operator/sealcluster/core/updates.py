@@ -96,6 +96,11 @@ class Updates:
                 found.add(host.name)
         return frozenset(found)
 
+    @cached_property
+    def narrowing_settings(self) -> dict[str, list[str]]:
+        """By host: what `rules.kubelet_settings` has found in this view. A plan asks several times for each unconfigured host."""
+        return {}
+
     def _is_configured(self, host: HostView, facts: HostFacts, joined_with: str) -> bool:
         """True unless the host is known to have other settings. While a file of the API server is missing, nobody can compare those files."""
         if facts.kubelet_patch != host.kubelet_text:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from sealcluster.core.inspection import COMPONENTS, HIDDEN, Change, HostInspection, shown
@@ -13,6 +13,7 @@ from sealcluster.render.clusterfile import generated
 from sealcluster.render.foreign_cluster import Document, StaticPod, section
 from sealcluster.render.kubeadm.documents import init_documents
 from sealcluster.render.kubeadm.inputs import ClusterInputs, NodeInputs
+from sealcluster.render.kubeadm.merge import merge
 
 _CLUSTER: generated.Defaults = {
     "imageRepository": ("registry.k8s.io",),
@@ -47,6 +48,10 @@ class Documents:
         _, cluster, kubelet, kube_proxy = init_documents(inputs, NodeInputs("node", "203.0.113.1"))
         dns = {"clusterDNS": [str(ipaddress.ip_network(inputs.service_subnet)[10])], "clusterDomain": inputs.dns_domain}
         return cls(cluster, dns | kubelet | {"cgroupDriver": "systemd"}, {"clusterCIDR": inputs.pod_subnet} | kube_proxy, inputs)
+
+    def of_host(self, kubelet: Mapping[str, Any]) -> Documents:
+        """Return them for a host with these kubelet settings of its own."""
+        return replace(self, kubelet=merge(self.kubelet, kubelet)) if kubelet else self
 
 
 def stored_changes(inspection: HostInspection, then: Documents) -> Iterator[Change]:

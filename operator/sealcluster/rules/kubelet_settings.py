@@ -72,8 +72,11 @@ def applied_own_settings(host: HostView) -> Document:
 
 def fields_that_need_a_drain(view: ClusterView, host: HostView) -> list[str]:
     """Return the settings by which the spec leaves less room for the host's pods than its kubelet has now."""
-    present = _present(host)
-    return narrowing_fields(present, _wanted(view, host)) if present else []
+    known = view.updates.narrowing_settings
+    if host.name not in known:
+        present = _present(host)
+        known[host.name] = narrowing_fields(present, _wanted(view, host)) if present else []
+    return known[host.name]
 
 
 def states_to_delete(view: ClusterView, host: HostView) -> tuple[str, ...]:

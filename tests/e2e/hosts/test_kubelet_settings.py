@@ -8,7 +8,7 @@ import time
 import pytest
 import yaml
 
-from labkit.cleanliness import assert_clean, picture
+from labkit.cleanliness import Intended, assert_clean, picture
 from labkit.kubelets import running_settings, start_pod
 from labkit.product import LAB_KUBEADM, wait_for
 from sealab import faults
@@ -116,11 +116,19 @@ def test_a_setting_that_fails_late_is_taken_back_and_its_drained_host_takes_pods
     apply(here)
 
 
-def test_the_cpu_and_memory_managers_are_turned_on_and_off_on_a_drained_host(here, limit):
-    before, drained, began = kubelet_processes(here), drains(here, "m2"), time.monotonic()
-    apply(here, m2={"maxPods": 50, "cpuManagerPolicy": "static", **STATIC_MEMORY})
-    print(f"the static policies ran after {time.monotonic() - began:.0f} s")  # noqa: T201 - for people
+def test_the_static_cpu_policy_reaches_all_hosts_of_a_running_cluster(here, limit):
+    began = time.monotonic()
+    apply(here, shared={"cpuManagerPolicy": "static"})
+    print(f"all hosts had the static policy after {time.monotonic() - began:.0f} s")  # noqa: T201 - for people
     limit(time.monotonic() - began, 90)
+    assert setting(here, "cpuManagerPolicy") == dict.fromkeys(OWN, "static")
+    apply(here)
+    assert setting(here, "cpuManagerPolicy") == dict.fromkeys(OWN, "none")
+
+
+def test_the_cpu_and_memory_managers_are_turned_on_and_off_on_a_drained_host(here):
+    before, drained = kubelet_processes(here), drains(here, "m2")
+    apply(here, m2={"maxPods": 50, "cpuManagerPolicy": "static", **STATIC_MEMORY})
     assert setting(here, "cpuManagerPolicy") == {"m1": "none", "m2": "static", "m3": "none"}
     assert setting(here, "memoryManagerPolicy")["m2"] == "Static"
     assert drains(here, "m2") > drained
@@ -161,4 +169,5 @@ def test_cleaning_removes_the_patches_and_the_kubelets_file_for_logind(here, bar
     machines = here.site.lab.machines
     machines["m3"].exec("test -e /etc/systemd/logind.conf.d/99-kubelet.conf")
     here.delete()
-    assert_clean(bare, {name: picture(machine) for name, machine in machines.items()})
+    first_boot = Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot")
+    assert_clean(bare, {name: picture(machine) for name, machine in machines.items()}, first_boot)

@@ -116,7 +116,8 @@ def test_defaults_and_immutability_are_part_of_the_descriptions() -> None:
 
 def test_free_form_are_only_the_kubeadm_documents_and_values() -> None:
     free = {path for path, node in NODES.items() if node.get("x-kubernetes-preserve-unknown-fields")}
-    assert free == {".spec.images[].values", *(f".spec.kubeadm.{name}" for name in ("cluster", "init", "join", "kubelet", "kubeProxy"))}
+    documents = (f".spec.kubeadm.{name}" for name in ("cluster", "init", "join", "kubelet", "kubeProxy"))
+    assert free == {".spec.images[].values", ".spec.hosts[].kubelet", *documents}
 
 
 def test_no_field_of_the_spec_asks_for_a_secret() -> None:

@@ -28,6 +28,7 @@ from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
+from sealcluster.rules.kubelet_settings import own_settings
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_image, balancer_written
 from sealcluster.rules.preflight.report_line import Check
 
@@ -61,7 +62,8 @@ def host_obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check
 def target(view: ClusterView) -> Target:
     """Return what the spec asks of the conversion."""
     own_balancer = view.spec.endpoint.load_balancer != EXTERNAL
-    return Target(cluster_inputs(view), own_balancer, view.annotations.get(ACCEPT_ANNOTATION, ""))
+    kubelets = {host.name: own_settings(host) for host in view.desired if host.kubelet_text}
+    return Target(cluster_inputs(view), own_balancer, view.annotations.get(ACCEPT_ANNOTATION, ""), kubelets)
 
 
 def hosts_to_compare(view: ClusterView) -> list[HostView]:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from sealcluster.api import ACCEPT_ANNOTATION
 from sealcluster.core.inspection import Change, HostInspection
 from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, names_a_host, stored
-from sealcluster.render.kubeadm.inputs import ClusterInputs
+from sealcluster.render.kubeadm.inputs import ClusterInputs, Document
 from sealcluster.render.kubeadm_changes import Documents, kubelet_changes, pod_changes, stored_changes
 from sealcluster.rules.load_balancer import HAPROXY_MANIFEST
 
@@ -109,7 +109,8 @@ _REMEDIES = (
     _Remedy(("kubelet/--*",), "move the flag to KUBELET_EXTRA_ARGS in /etc/default/kubelet, or remove it there"),
     _Remedy(
         ("kubelet/*",),
-        "set it for all hosts in spec.kubeadm.kubelet, or for this one as a flag in /etc/default/kubelet and delete it here",
+        "set it for all hosts in spec.kubeadm.kubelet, or for this one in spec.hosts[].kubelet, "
+        "or as a flag in /etc/default/kubelet and delete it here",
     ),
     _Remedy(("containerd/--*", "containerd/config.toml"), "put containerd's settings into a valid /etc/containerd/config.toml"),
     _Remedy(
@@ -135,6 +136,8 @@ class Target(NamedTuple):
     """True if each worker gets a load balancer that listens on loopback."""
     accepted: str = ""
     """The patterns of the changes that a person has accepted, separated by commas as in the annotation."""
+    kubelets: Mapping[str, Document] = {}
+    """`spec.hosts[].kubelet` by the name of the host."""
 
 
 def differences(first: HostInspection, hosts: Mapping[str, HostInspection], target: Target) -> Iterator[Difference]:
@@ -149,7 +152,7 @@ def differences(first: HostInspection, hosts: Mapping[str, HostInspection], targ
         yield judge("", change, target)
     for name, inspection in hosts.items():
         changes = list(inspection.changes)
-        changes += kubelet_changes(inspection, stored(first, "kubelet"), wanted)
+        changes += kubelet_changes(inspection, stored(first, "kubelet"), wanted.of_host(target.kubelets.get(name, {})))
         changes += _other_changes(inspection, target)
         if inspection in control_plane:
             changes += pod_changes(inspection, control_plane, wanted)

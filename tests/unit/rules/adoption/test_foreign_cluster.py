@@ -69,6 +69,13 @@ RESTORED_BY_HAND = pod(
 )
 
 
+def test_a_kubelet_setting_that_the_spec_gives_to_its_host_is_no_difference():
+    found = cluster(kubelet_config="maxPods: 250\n")
+    target = Target(ClusterInputs("v1.30.3", ()))
+    for kubelets, is_named in (({}, True), ({"w1": {"maxPods": 250}}, True), ({"m1": {"maxPods": 250}}, False)):
+        assert ("kubelet/maxPods" in str(found.differences(target._replace(kubelets=kubelets)))) == is_named
+
+
 def parsed(**sections):
     text = "".join(f"\n=mark {title.replace('_', '-').replace('0', ' 0')}\n{content}" for title, content in {**sections, "end": ""}.items())
     return parse_inspection(text.encode(), "mark", cluster().first.facts)

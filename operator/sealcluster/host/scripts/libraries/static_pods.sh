@@ -121,7 +121,7 @@ report_crash() {
 	[ "$1" = kubelet ] && kind=service || kind=container
 	printf 'last lines of the %s %s:\n' "$kind" "$1"
 	tail -n 15 "in/pods/$1.log" | cut -c 1-1000
-	cause=$(grep -E '^(Error:|panic:|F[0-9]{4} |flag provided but not defined|invalid value)|"command failed"|"level":"(fatal|panic)"' "in/pods/$1.log" | tail -n 1)
+	cause=$(grep -E '^(Error:|panic:|F[0-9]{4} |flag provided but not defined|invalid value)|"(command failed|Failed to start ContainerManager)"|"level":"(fatal|panic)"' "in/pods/$1.log" | tail -n 1)
 	[ -n "$cause" ] || cause=$(grep . "in/pods/$1.log" | tail -n 1)
 	printf '%s keeps crashing (exit code %s): %.1000s\n' "$1" "$(tail -n 1 "in/pods/$1.codes")" "${cause:-it printed nothing}"
 }
