@@ -71,6 +71,7 @@ HOSTS = st.lists(
         env=ENV,
         labels=ENV,
         taints=TAINTS,
+        kubelet=some({"maxPods": 50}, {}, "many", [1]),
         maintenance=some(False, True, "no"),
     ),
     max_size=3,
