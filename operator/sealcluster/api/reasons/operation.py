@@ -208,11 +208,12 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.SETTINGS_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,
-        "Changed settings (spec.kubeadm, spec.apiServer, spec.network.proxyMode) could not be applied. No other host is updated meanwhile.",
+        "Changed settings (spec.kubeadm, spec.hosts[].kubelet, spec.apiServer, spec.network.proxyMode) could not be applied. "
+        "No other host is updated meanwhile.",
         worded(
             "Read the last lines {}, and correct or undo the change.{}",
             IN_LAST_FAILURE,
-            retried(" SealCluster retries, unless an API server refused to start with the files of spec.apiServer."),
+            retried(" SealCluster retries, unless an API server, etcd or a kubelet has refused to start with them. That host has its former ones again."),
         ),
     ),
     Reason.TASK_FAILED: for_host(
