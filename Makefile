@@ -133,6 +133,7 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --secrets
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 20000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 40000)) --runs $(RUNS) --jobs $(JOBS) --day-two
+	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 50000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 60000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 70000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 80000)) --runs $(RUNS) --jobs $(JOBS) --day-two

@@ -1167,8 +1167,9 @@ spec:
                 description: Your own kubeadm, kubelet and kube-proxy configuration, merged over SealCluster's defaults.
                 properties:
                   cluster:
-                    description: ClusterConfiguration of kubeadm. A change is applied to one control-plane host after another.
-                      In etcd, only serverCertSANs and peerCertSANs can be changed once the cluster is initialised.
+                    description: 'ClusterConfiguration of kubeadm. A change is applied to one control-plane host after another.
+                      Once the cluster is initialised, only these can be changed in etcd: serverCertSANs, peerCertSANs, and
+                      the flags quota-backend-bytes, heartbeat-interval, election-timeout and listen-metrics-urls.'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   init:

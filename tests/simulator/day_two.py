@@ -82,6 +82,8 @@ FIRST_WITH_FORMER_IMAGES = 100000
 """From this seed on, container images leave the spec while people use them, and snapshots replace each other, between the common operations."""
 SEEDS_WITH_OUTAGES = range(110000, 120000)
 """In these seeds, sources and Secrets vanish, stores are emptied and copies are damaged, between the other operations."""
+SEEDS_WITH_TUNING = range(50000, 60000)
+"""In these seeds, etcd gets other flags and refused ones, and a host stops forwarding, between the other operations."""
 SEEDS_WITH_LOGINS = range(60000, 70000)
 """In these seeds, the API server's authentication file is set, changed, refused and removed between the other operations."""
 OLD_VERSION, NEW_VERSION = (ref.rpartition(":")[2] for ref in (ROOTFS, NEWER))
@@ -128,6 +130,8 @@ def _drawn_with_everything(seed: int, rng: random.Random) -> tuple[tuple[int, in
     if seed >= FIRST_WITH_STORAGE and origin != ["adopt"]:
         size, names = rng.choice(((1, 2), (1, 2), (1, 3), (3, 1))), _with_storage(rng, names)
     for name in UPGRADE_CHECKS if seed >= FIRST_WITH_UPGRADE_CHECKS and origin != ["adopt"] else ():
+        names.insert(rng.randrange(len(names) + 1), name)
+    for name in TUNING if seed in SEEDS_WITH_TUNING and origin != ["adopt"] else ():
         names.insert(rng.randrange(len(names) + 1), name)
     if seed in SEEDS_WITH_LOGINS:
         for name in rng.choices(tuple(LOGINS), weights=(3, 2, 1), k=rng.randrange(2, 4)):
@@ -191,6 +195,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             for name in names:
                 sim.model.note(f"OPERATION {name}")
                 known = OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ENTRIES | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS
+                known |= TUNING
                 known |= FORMER_IMAGES | OUTAGES | AROUND_OUTAGES
                 await known[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
@@ -259,6 +264,7 @@ class Administrator:
         self._sim.model.note("REPAIR")
         await self.switch_on()
         self._sim.model.control_planes.pod_network.closed_tunnels.clear()
+        self._sim.model.control_planes.pod_network.not_forwarding.clear()
         for host in self._spec["hosts"]:
             host["maintenance"] = False
         if self._issuer == logins.REFUSED:
@@ -573,6 +579,23 @@ class Administrator:
         """A firewall in front of one host drops the pod network's packets until the repair."""
         self._sim.model.control_planes.pod_network.closed_tunnels.add(self._rng.choice(self._spec["hosts"])["name"])
 
+    async def stop_forwarding(self) -> None:
+        """A hardening agent keeps one host from forwarding until the repair."""
+        self._sim.model.control_planes.pod_network.not_forwarding.add(self._rng.choice(self._spec["hosts"])["name"])
+
+    async def tune_etcd(self, heartbeat: int = 150) -> None:
+        """Give etcd a higher quota and another heartbeat."""
+        flags = {"quota-backend-bytes": str((3 << 30) + int(self._new_value())), "heartbeat-interval": str(heartbeat)}
+        etcd = {"local": {"extraArgs": [{"name": name, "value": value} for name, value in flags.items()]}}
+        self._spec["kubeadm"] = {**self._spec["kubeadm"], "cluster": {**self._spec["kubeadm"].get("cluster", {}), "etcd": etcd}}
+        self._apply()
+
+    async def mistune_etcd(self) -> None:
+        """Give etcd a heartbeat with which it does not start, and correct that after some minutes."""
+        await self.tune_etcd(heartbeat=500)
+        await self.wait(self._rng.choice((20, 240)))
+        await self.tune_etcd()
+
     async def delete_network(self) -> None:
         """Somebody deletes the DaemonSet of the pod network."""
         kube = self._sim.model.kube_of(self._sim.state_id())
@@ -783,6 +806,11 @@ EDITS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
 NETWORK: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "closed-tunnel": Administrator.close_tunnel,
     "deleted-network": Administrator.delete_network,
+}
+TUNING: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "tuned-etcd": Administrator.tune_etcd,
+    "mistuned-etcd": Administrator.mistune_etcd,
+    "no-forwarding": Administrator.stop_forwarding,
 }
 ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "add-on": Administrator.install_add_on,

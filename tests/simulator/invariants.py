@@ -16,6 +16,7 @@ from sealcluster.status.report import Report
 from simulator.former_images import lost_images
 from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in
+from simulator.model.kube import ModelNode
 from simulator.model.machine import MANIFESTS, Machine
 from simulator.model.model import Model
 from simulator.model.objects import StoredObject
@@ -75,7 +76,11 @@ def broken_pod_network(sim: Simulation, report: Report) -> str:
         is_known = observed is not None and observed.boot_id == machine.boot_id and machine.address in observed.addresses
         if is_known and machine.powered and len(nodes) > 1 and (agent is None or not pods.is_set_up(node, now)):
             return f"Ready although the pod network is not set up on {node.name}"
-    apart = next(((a.name, b.name) for a, b in pairwise(nodes) if not pods.works_between(a, b, now)), None)
+
+    def are_apart(one: ModelNode, other: ModelNode) -> bool:
+        return not pods.works_between(one, other, now) or not pods.not_forwarding.isdisjoint((one.machine, other.machine))
+
+    apart = next(((a.name, b.name) for a, b in pairwise(nodes) if are_apart(a, b)), None)
     sim.pods_apart_since = (sim.pods_apart_since or now) if apart else None
     if apart and sim.pods_apart_since and now - sim.pods_apart_since > TIME_TO_NOTICE * sim.pace.factor():
         return f"Ready although pods of {apart[0]} and {apart[1]} have not reached each other for {TIME_TO_NOTICE:.0f} s"

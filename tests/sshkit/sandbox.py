@@ -111,6 +111,7 @@ class Sandbox:
             folder.mkdir(parents=True)
         (self.root / "etc/machine-id").write_text("0123456789abcdef0123456789abcdef\n")
         (self.root / "etc/os-release").write_text('ID=debian\nVERSION_ID="12"\nPRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\n')
+        (self.root / "etc/resolv.conf").write_text("nameserver 192.0.2.53\n")
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         for name in ("meminfo", "net", "filesystems", "cpuinfo"):
             (self.root / "proc" / name).symlink_to(f"/proc/{name}")

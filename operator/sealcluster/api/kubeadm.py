@@ -10,6 +10,9 @@ from sealcluster.api.base import ApiModel
 Document = Annotated[Mapping[str, Any], Field(json_schema_extra={"x-kubernetes-preserve-unknown-fields": True})]
 """Free-form Kubernetes document."""
 
+ETCD_TUNING = ("quota-backend-bytes", "heartbeat-interval", "election-timeout", "listen-metrics-urls")
+"""Flags of etcd that may change in a running cluster, because members work together while their values differ."""
+
 
 class KubeadmDocuments(ApiModel):
     """Parts of the kubeadm configuration. Each document may set its own apiVersion; v1beta3 and v1beta4 are converted.
@@ -18,8 +21,9 @@ class KubeadmDocuments(ApiModel):
     """
 
     cluster: Document = Field(default={})
-    """ClusterConfiguration of kubeadm. A change is applied to one control-plane host after another. In etcd, only serverCertSANs and
-    peerCertSANs can be changed once the cluster is initialised."""
+    """ClusterConfiguration of kubeadm. A change is applied to one control-plane host after another. Once the cluster is initialised,
+    only these can be changed in etcd: serverCertSANs, peerCertSANs, and the flags quota-backend-bytes, heartbeat-interval, election-timeout
+    and listen-metrics-urls."""
 
     init: Document = Field(default={})
     """InitConfiguration of kubeadm, for the first control-plane host. Cannot be changed once the cluster is initialised: only kubeadm
@@ -43,8 +47,27 @@ class KubeadmDocuments(ApiModel):
     @property
     def api_server_flags(self) -> dict[str, str]:
         """The API server's extraArgs, from the map of v1beta3 or the list of v1beta4."""
+        return _flags(self.cluster.get("apiServer"))
+
+    @property
+    def api_server_mounts(self) -> tuple[str, ...]:
+        """The paths in the API server's container of its extraVolumes."""
         server = self.cluster.get("apiServer")
-        flags = server.get("extraArgs") if isinstance(server, dict) else None
-        if isinstance(flags, list):
-            flags = {str(flag.get("name")): flag.get("value") for flag in flags if isinstance(flag, dict)}
-        return {str(name): str(value) for name, value in flags.items() if value} if isinstance(flags, dict) else {}
+        volumes = server.get("extraVolumes") if isinstance(server, dict) else None
+        if not isinstance(volumes, list):
+            return ()
+        return tuple(str(volume["mountPath"]) for volume in volumes if isinstance(volume, dict) and volume.get("mountPath"))
+
+    @property
+    def etcd_tuning(self) -> dict[str, str]:
+        """Those of etcd's extraArgs that may change in a running cluster."""
+        etcd = self.cluster.get("etcd")
+        flags = _flags(etcd.get("local") if isinstance(etcd, dict) else None)
+        return {name: value for name, value in flags.items() if name in ETCD_TUNING}
+
+
+def _flags(component: object) -> dict[str, str]:
+    flags = component.get("extraArgs") if isinstance(component, dict) else None
+    if isinstance(flags, list):
+        flags = {str(flag.get("name")): flag.get("value") for flag in flags if isinstance(flag, dict)}
+    return {str(name): str(value) for name, value in flags.items() if value} if isinstance(flags, dict) else {}

@@ -7,21 +7,25 @@ a former manifest that is put back still names the former file.
 from __future__ import annotations
 
 import hashlib
+import posixpath
 from collections.abc import Mapping
 from typing import Any
 
 from sealcluster.api import SealClusterSpec
-from sealcluster.api.api_server import AUTHENTICATION, FileType
+from sealcluster.api.api_server import ADMISSION, AUTHENTICATION, FileType
 from sealcluster.api.conditions import Reason
 from sealcluster.api.registries import Place
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import HostFacts
+from sealcluster.core.objects import printable
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.readers import user_yaml
 
 _PROBED_PATHS = ("/healthz", "/livez", "/readyz")
 """Kubelets and load balancers request these without credentials."""
+_MOUNTED = ("/etc/kubernetes/pki", "/etc/ssl/certs", "/etc/pki", "/etc/ca-certificates", "/usr/share/ca-certificates")
+"""Directories of the host that kubeadm mounts into the API server."""
 
 
 def wanted_files(spec: SealClusterSpec, texts: Mapping[Place, str]) -> dict[str, File]:
@@ -48,10 +52,10 @@ def check_text(spec: SealClusterSpec, place: Place, text: str) -> None:
     """Raise TerminalError if the spec takes a file of the API server from this place, and the text is unfit for it."""
     for file, own_place in spec.api_server_places().items():
         if own_place == place:
-            _check(file, place, text)
+            _check(spec, file, place, text)
 
 
-def _check(file: FileType, place: Place, text: str) -> None:
+def _check(spec: SealClusterSpec, file: FileType, place: Place, text: str) -> None:
     def refusal(cause: str, remedy: str) -> TerminalError:
         kind, name, key = place
         message = f"reading spec.apiServer.{file.field} from the key {key} of {kind} {name}: {cause}"
@@ -70,6 +74,11 @@ def _check(file: FileType, place: Place, text: str) -> None:
     if closed:  # the API server would start, and kubelet would end it minutes later, on every host
         cause = f"it forbids anonymous requests for {', '.join(closed)}, with which kubelets and load balancers check the API server"
         raise refusal(cause, f"set anonymous.enabled to true, and list {', '.join(_PROBED_PATHS)} in anonymous.conditions")
+    if file is ADMISSION and (path := _unmounted_path(spec, document.get("plugins"))):
+        cause = f"it takes a plugin's settings from {printable(path)}, which the API server does not get"
+        raise refusal(
+            cause, "write them under `configuration` instead of `path`, or mount the file with spec.kubeadm.cluster.apiServer.extraVolumes"
+        )
 
 
 def _closed_paths(anonymous: Any) -> list[str]:
@@ -83,3 +92,19 @@ def _closed_paths(anonymous: Any) -> list[str]:
         return []
     allowed = [condition.get("path") for condition in conditions if isinstance(condition, dict)]
     return [path for path in _PROBED_PATHS if path not in allowed]
+
+
+def _unmounted_path(spec: SealClusterSpec, plugins: Any) -> str | None:
+    """Return the first `path` of these admission plugins that cannot exist in the API server's container, or None."""
+    if not isinstance(plugins, list) or spec.kubeadm.patch_directories:  # a patch may mount anything
+        return None
+    mounted = (*_MOUNTED, *spec.kubeadm.api_server_mounts)
+    for plugin in plugins:
+        if not isinstance(plugin, dict) or not plugin.get("path") or plugin.get("configuration") is not None:
+            continue
+        path = posixpath.normpath(posixpath.join(API_SERVER_FILES, str(plugin["path"])))  # it may be relative to the admission file
+        holders = [mount for mount in mounted if f"{path}/".startswith(f"{mount.rstrip('/')}/")]
+        is_among_ours = posixpath.dirname(path) == API_SERVER_FILES and holders == [_MOUNTED[0]]  # other files there are deleted
+        if not holders or is_among_ours:
+            return str(plugin["path"])
+    return None

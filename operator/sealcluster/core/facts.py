@@ -10,7 +10,7 @@ from sealcluster.core.deliveries import Delivery
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.generation import Generation
 from sealcluster.core.needs import Needs
-from sealcluster.core.network_facts import NetworkProbe
+from sealcluster.core.network_facts import NetworkProbe, PodProbe
 from sealcluster.core.volumes import LocalVolume
 
 
@@ -85,6 +85,10 @@ class ObservedMember:
     name: str
     learner: bool
     peer_urls: tuple[str, ...] = ()
+
+
+DEFAULT_QUOTA = 2 << 30
+"""Bytes to which etcd limits its database unless --quota-backend-bytes says otherwise."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,6 +231,8 @@ class HostFacts:
     """Of the unanswered pairs, those where only nothing listens: the machine refused the connection. A firewall drops it or reports no route."""
     nameservers: tuple[str, ...] = ()
     """IPv4 addresses of the DNS resolvers, including those behind systemd-resolved."""
+    pod_nameservers: tuple[str, ...] | None = None
+    """The resolvers of both families in the file that the kubelet gives to CoreDNS. None: unknown."""
     firewalls: tuple[str, ...] = ()
     """Those of ``firewalld`` and ``ufw`` that are on."""
     firewall_intact: bool = False
@@ -277,6 +283,8 @@ class HostFacts:
     """Name, exit code and last lines of the container of a load balancer that does not answer, if it has failed again after a restart."""
     network_probe: NetworkProbe | None = field(default=None, compare=False)
     """The outcomes of `FactsQuery.network`. Decisions use the verdict on all probes instead."""
+    pod_probe: PodProbe | None = field(default=None, compare=False)
+    """The same for the host's pods."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
     api_addresses: tuple[str, ...] = ()

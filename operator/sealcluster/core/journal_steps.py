@@ -21,6 +21,7 @@ RETURN_JOB = "etcd-restore-return"
 """A restore of etcd took the control plane back to the version before."""
 DEFRAGMENT_JOB = "etcd-defragment"
 """Its digest tells at which revision the member of etcd was defragmented."""
+ETCD_QUOTA_JOB = "etcd-quota"
 ETCD_PATCH_JOB = "etcd-patch"
 """The member of etcd took a later patch before an upgrade."""
 

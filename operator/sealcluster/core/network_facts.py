@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 KUBE_PROXY = "kube-system/kube-proxy"
@@ -38,6 +38,10 @@ class NetworkObjects:
     """IPv4 address and Node of each ready pod behind that Service."""
     dns_has_policies: bool = False
     """True if NetworkPolicies exist beside these pods. They may drop what a host sends."""
+    policy_namespaces: tuple[str, ...] = ()
+    """The namespaces that have NetworkPolicies."""
+    has_other_policies: bool = False
+    """True if an agent runs that also enforces policies of its own kinds. Those may drop what any pod sends."""
     ignored_policy: str = ""
     """``namespace/name`` of a NetworkPolicy, if the cluster runs nothing that is known to enforce one."""
 
@@ -54,6 +58,8 @@ class NetworkQuery:
     """Address of cluster DNS; empty: it is not probed."""
     dns_name: str = ""
     """A name that cluster DNS must know."""
+    avoided_namespaces: tuple[str, ...] = ()
+    """No probe starts in a pod of these namespaces."""
 
 
 class Outcome(StrEnum):
@@ -73,3 +79,15 @@ class Outcome(StrEnum):
 
 NetworkProbe = Mapping[str, Outcome]
 """The outcomes of one `NetworkQuery`, by address."""
+
+
+@dataclass(frozen=True, slots=True)
+class PodProbe:
+    """What the pods of a host get from it."""
+
+    outcomes: NetworkProbe = field(default_factory=dict)
+    """Of the addresses that have answered the host: whether they also answer its pods. Empty if it has no pod that can be asked."""
+    forwards: bool = True
+    """False if the host has pods with a network of their own, and its kernel forwards no packets."""
+    missing: tuple[str, ...] = ()
+    """The programs and files that the host lacks to give a new pod its network."""

@@ -22,6 +22,10 @@ class Target(Enum):
     DNS_POD = auto()
     SERVICE = auto()
     DNS = auto()
+    FORWARDING = auto()
+    """The host's own setting. Like the next one, it is a finding only while it is wrong."""
+    NEW_PODS = auto()
+    """What the host needs to give a new pod its network. The address is the list of what it lacks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +40,13 @@ class Finding:
     """The host that has the address; empty for a Service."""
     lasting: bool = False
     """True if it has failed often and long enough to be more than a lost probe."""
+    of_pods: bool = False
+    """True if it tells what the host's pods get. They probe only addresses that have answered the host."""
+
+    @property
+    def key(self) -> str:
+        """Return what tells it from the host's other findings."""
+        return f"{self.target.name} {self.address}" if self.of_pods else self.address
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,12 +132,26 @@ def _faults(evidence: NetworkEvidence, *, may_be_missing: bool) -> Iterator[str]
     pods = [pod for pod, _ in evidence.unready_pods]
     yield from _pod_faults(pods)
     explained = {pod.node for pod in pods}
+    of_hosts = replace(evidence, findings=[finding for finding in evidence.findings if not finding.of_pods])
+    of_pods = replace(evidence, findings=[finding for finding in evidence.findings if finding.of_pods])
+    checks = (
+        (_no_forwarding, of_pods),
+        (_cut_off_pods, of_pods),
+        (_cut_off_hosts, of_hosts),
+        (_broken_paths, of_hosts),
+        (_lost_large_packets, of_hosts),
+        (_silent_services, of_hosts),
+        (_failing_dns, of_hosts),
+        (_pods_without_dns, of_pods),
+    )
+    # What keeps new pods from starting explains nothing that running ones lack.
+    yield from _hosts_without_new_pods([finding for finding in of_pods.findings if finding.source not in explained])
     proofs = [finding for finding in evidence.findings if _proves_fault(evidence, finding)]
-    for check in (_cut_off_hosts, _broken_paths, _lost_large_packets, _silent_services, _failing_dns):
-        failed = [finding for finding in proofs if explained.isdisjoint((finding.source, finding.destination))]
-        if check is _failing_dns and any(node in explained for _, node in evidence.objects.dns_pods):
+    for check, own in checks:
+        failed = [f for f in proofs if f.of_pods == (own is of_pods) and explained.isdisjoint((f.source, f.destination))]
+        if check in (_failing_dns, _pods_without_dns) and any(node in explained for _, node in evidence.objects.dns_pods):
             return
-        hosts, text = check(evidence, failed)
+        hosts, text = check(own, failed)
         if hosts:
             explained.update(hosts)
             yield text
@@ -148,6 +173,8 @@ def _proves_fault(evidence: NetworkEvidence, finding: Finding) -> bool:
     """Return True if no policy can explain this outcome."""
     if finding.outcome in (Outcome.ANSWERED, Outcome.UNDECIDED):
         return False
+    if finding.of_pods:
+        return _proves_fault_of_pods(evidence, finding)
     if finding.outcome in (Outcome.ONLY_SMALL, Outcome.WRONG):
         return True
     if finding.target is Target.SERVICE:  # policies select pods, and neither end of this probe is one
@@ -155,6 +182,22 @@ def _proves_fault(evidence: NetworkEvidence, finding: Finding) -> bool:
     if finding.target is Target.PEER:
         return evidence.built_in
     return evidence.built_in and not evidence.objects.dns_has_policies
+
+
+def _proves_fault_of_pods(evidence: NetworkEvidence, finding: Finding) -> bool:
+    """Return True if no policy can explain what pods lack. No probe starts in a namespace that has NetworkPolicies."""
+    if finding.target is Target.FORWARDING:
+        return True
+    if not evidence.built_in or evidence.objects.has_other_policies:
+        return False
+    return finding.target not in (Target.DNS, Target.DNS_POD) or not evidence.objects.dns_has_policies
+
+
+def _hosts_without_new_pods(findings: Sequence[Finding]) -> Iterator[str]:
+    lacking = sorted((f for f in findings if f.target is Target.NEW_PODS and f.outcome is Outcome.WRONG), key=lambda f: f.source)
+    if lacking:
+        first = lacking[0]
+        yield f"new pods cannot start on {_names(_sources(lacking))}: the CNI configuration of {first.source} needs {first.address}, which it lacks"
 
 
 def _pod_faults(pods: Sequence[UnreadyPod]) -> Iterator[str]:
@@ -168,6 +211,32 @@ def _pod_faults(pods: Sequence[UnreadyPod]) -> Iterator[str]:
 
 Blame = tuple[Sequence[str], str]
 """The hosts that one kind of fault concerns, and its text."""
+
+
+def _no_forwarding(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    """Find hosts with pods that forward nothing. Another network than the built-in one may bypass the kernel, so its pods must be silent too."""
+    silent = {f.source for f in evidence.findings if f.outcome is Outcome.SILENT}
+    hosts = _sources(failed, lambda f: f.target is Target.FORWARDING and (evidence.built_in or f.source in silent))
+    return hosts, f"{_names(hosts)} {_verb(hosts, 'forwards', 'forward')} no packets of pods: set net.ipv4.ip_forward=1 there"
+
+
+def _cut_off_pods(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    """Find hosts whose pods reach no Service or no other host. A peer that answers no pod may only have a firewall in front of its own ports."""
+    answering = {f.address for f in evidence.findings if _has_arrived(f)}
+    connected = {f.source for f in evidence.findings if f.destination and not _is_lost(f)}
+    lost = [f for f in failed if _is_lost(f) and f.source not in connected and (f.target is Target.DNS_POD or f.address in answering)]
+    if hosts := _sources(lost):
+        what = "no pod on other hosts"
+    else:
+        hosts = _sources(failed, lambda f: f.target is Target.SERVICE)
+        what = "no API server through its Service"
+    question = "does a firewall drop forwarded packets, or those from pod addresses?"
+    return hosts, f"pods on {_names(hosts)} reach {what}, unlike {_verb(hosts, 'their host', 'their hosts')}: {question}"
+
+
+def _pods_without_dns(_evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
+    hosts = _sources(failed, lambda f: f.target is Target.DNS)
+    return hosts, f"cluster DNS answers {_names(hosts)}, but not the pods there: is net.bridge.bridge-nf-call-iptables 1?"
 
 
 def _cut_off_hosts(evidence: NetworkEvidence, failed: Sequence[Finding]) -> Blame:
@@ -218,8 +287,11 @@ def _remark(evidence: NetworkEvidence) -> str:
     def unexplained(finding: Finding) -> bool:
         return finding.target is Target.DNS and finding.lasting and not _proves_fault(evidence, finding)
 
-    hosts = _sources(evidence.findings, unexplained)
-    return f"cluster DNS does not answer the probes of {_names(hosts)}, which a policy may drop" if hosts else ""
+    if hosts := _sources(evidence.findings, lambda f: unexplained(f) and not f.of_pods):
+        return f"cluster DNS does not answer the probes of {_names(hosts)}, which a policy may drop"
+    if hosts := _sources(evidence.findings, unexplained):
+        return f"cluster DNS does not answer the probes of pods on {_names(hosts)}, which a policy may drop"
+    return ""
 
 
 def _has_arrived(finding: Finding) -> bool:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, NETWORK_CHANGING_JOBS
-from sealcluster.core.network_facts import NetworkObjects, NetworkQuery, Outcome, UnreadyPod
+from sealcluster.core.network_facts import NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
 from sealcluster.core.pod_network import Finding, NetworkEvidence, NetworkVerdict, Target, is_missing, judge
 from sealcluster.core.state import StateRecord
 
@@ -57,12 +57,12 @@ class _Host:
     probed_at: float = float("-inf")
     findings: tuple[Finding, ...] = ()
     streaks: dict[str, _Streak] = field(default_factory=dict)
-    """By probed address."""
+    """By the key of the finding."""
 
     @property
     def cut_off_since(self) -> float:
         """Return since when none of its probes of other hosts has been answered; minus infinity if one is."""
-        remote = [finding for finding in self.findings if finding.destination]
+        remote = [finding for finding in self.findings if finding.destination and not finding.of_pods]
         all_unanswered = all(finding.outcome in (Outcome.SILENT, Outcome.UNROUTED) for finding in remote)
         if not remote or not all_unanswered:
             return float("-inf")
@@ -217,7 +217,8 @@ class NetworkMonitor:
         network = self._inputs.spec.network
         targets = dict(self._remote_targets(name))
         service = str(ipaddress.ip_network(network.service_subnet)[1])
-        query = NetworkQuery(tuple(targets), service, self._dns_address, f"kubernetes.default.svc.{network.dns_domain}")
+        dns_name = f"kubernetes.default.svc.{network.dns_domain}"
+        query = NetworkQuery(tuple(targets), service, self._dns_address, dns_name, self._objects.policy_namespaces)
         targets[service] = Target.SERVICE, ""
         if query.dns:
             targets[self._objects.dns_address] = Target.DNS, ""
@@ -290,20 +291,19 @@ class NetworkMonitor:
             self._verdict = None
         host.addresses = facts.addresses
         if probe is not None and facts.network_probe is not None:
-            self._saw_probe(name, host, probe, facts.network_probe, now)
+            self._saw_probe(host, probe, _findings(name, probe, facts.network_probe, facts.pod_probe or PodProbe()), now)
 
-    def _saw_probe(self, name: str, host: _Host, probe: Probe, outcomes: Mapping[str, Outcome], now: float) -> None:
-        """Replace the host's findings by the outcomes of this probe, and count those that have failed."""
+    def _saw_probe(self, host: _Host, probe: Probe, found: Iterable[Finding], now: float) -> None:
+        """Replace the host's findings by those of this probe, and count those that have failed."""
         findings = []
         streaks = {}
-        for address, (target, destination) in probe.targets.items():
-            outcome = outcomes.get(address, Outcome.SILENT)
-            lasting = False
-            if outcome is not Outcome.ANSWERED:
-                streak = streaks[address] = host.streaks.get(address) or _Streak(now)
-                self._count_failure(streak, now, self._patience)
-                lasting = streak.lasting
-            findings.append(Finding(name, target, address, outcome, destination, lasting))
+        for finding in found:
+            if finding.outcome is Outcome.ANSWERED:
+                findings.append(finding)
+                continue
+            streak = streaks[finding.key] = host.streaks.get(finding.key) or _Streak(now)
+            self._count_failure(streak, now, self._patience)
+            findings.append(replace(finding, lasting=streak.lasting))
         recovered = {address for address, streak in host.streaks.items() if streak.lasting and address not in streaks}
         host.findings = tuple(findings)
         host.streaks = streaks
@@ -321,7 +321,7 @@ class NetworkMonitor:
         for host in self._hosts.values():
             for address in addresses & host.streaks.keys():
                 host.streaks[address] = _Streak(self._probed_at)
-            host.findings = tuple(replace(f, lasting=False) if f.address in addresses else f for f in host.findings)
+            host.findings = tuple(replace(f, lasting=False) if f.key in addresses else f for f in host.findings)
 
     def _needs_another(self, name: str, now: float) -> bool:
         """Return True if the host's last probe is incomplete or has failed, and the pause after it is over."""
@@ -421,6 +421,18 @@ class NetworkMonitor:
         if finding.outcome is not Outcome.ANSWERED or not destination.streaks:
             return True
         return destination.cut_off_since <= source.probed_at
+
+
+def _findings(name: str, probe: Probe, outcomes: Mapping[str, Outcome], pods: PodProbe) -> Iterator[Finding]:
+    """Yield what one probe has found for the host and for its pods."""
+    for address, (target, destination) in probe.targets.items():
+        yield Finding(name, target, address, outcomes.get(address, Outcome.SILENT), destination)
+        if address in pods.outcomes:
+            yield Finding(name, target, address, pods.outcomes[address], destination, of_pods=True)
+    if not pods.forwards:
+        yield Finding(name, Target.FORWARDING, "", Outcome.WRONG, of_pods=True)
+    if pods.missing:
+        yield Finding(name, Target.NEW_PODS, ", ".join(pods.missing), Outcome.WRONG, of_pods=True)
 
 
 def _hosts_in_service(spec: SealClusterSpec, state: StateRecord, cluster: ClusterFacts) -> Iterator[str]:

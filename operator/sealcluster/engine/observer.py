@@ -251,7 +251,7 @@ class Observer(Knowledge):
 
     def _record_facts(self, observation: Observation, facts: HostFacts, reach: HostTarget, now: float) -> None:
         """Note the facts of a successful observation that began at `now`, and end the host's backoff."""
-        observation.facts = replace(facts, network_probe=None)
+        observation.facts = replace(facts, network_probe=None, pod_probe=None)
         observation.facts_from = (reach.address, reach.port)
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
         observation.error = None

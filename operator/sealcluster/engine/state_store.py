@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
-from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change
+from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change, with_tunable_etcd
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
 from sealcluster.core.state import TAKEOVERS, StateRecord
@@ -217,11 +217,22 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
     The record stays as it is if the spec was changed during `kubeadm init`, so that it does not fit the new cluster.
     """
     if validate_change(record.made_from, spec):
-        return record
+        made = _made_from(record)
+        if validate_change(made, spec):
+            return record
+        record = replace(record, made_from=made)
     dumped = spec.dump()
     record = with_changed_configs(record, dumped.get("configs", ()))
     record = with_abandoned_add_ons(record, spec)
     return replace(with_running_spec_saved(record, dumped), accepted=dumped)
+
+
+def _made_from(record: StateRecord) -> Mapping[str, str]:
+    """Return the record's immutable values. The digest of an earlier release may include flags of etcd that can change by now."""
+    if not record.accepted.get("kubeadm", {}).get("cluster", {}).get("etcd"):
+        return record.made_from
+    accepted = accepted_spec(record)
+    return record.made_from if accepted is None else with_tunable_etcd(record.made_from, accepted)
 
 
 def is_change(record: StateRecord, spec: SealClusterSpec) -> bool:
@@ -250,7 +261,7 @@ def immutable_values(record: StateRecord | None) -> Mapping[str, str]:
     if record is None:
         return {}
     if record.init.initialized:
-        return record.made_from
+        return _made_from(record)
     if not record.inventory:
         return {}
     spec = accepted_spec(record)

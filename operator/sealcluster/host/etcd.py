@@ -6,11 +6,9 @@ import json
 import re
 from typing import Any
 
-from sealcluster.core.facts import EtcdAlarm, EtcdDatabase, EtcdFacts, ObservedMember
+from sealcluster.core.facts import DEFAULT_QUOTA, EtcdAlarm, EtcdDatabase, EtcdFacts, ObservedMember
 from sealcluster.core.images import version_numbers
 
-DEFAULT_QUOTA = 2 << 30
-"""Bytes to which etcd limits its database unless --quota-backend-bytes says otherwise."""
 _ALARM = re.compile(r"(?:memberID: *(\d{1,20}) +)?alarm: *(NOSPACE|CORRUPT)")
 _QUOTA_FLAG = re.compile(r"--quota-backend-bytes=(-?\d{1,19})")
 

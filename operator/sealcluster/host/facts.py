@@ -15,7 +15,7 @@ from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
-from sealcluster.host.network_probe import parse_probe, probe_lines
+from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
 
@@ -113,6 +113,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         unanswered=frozenset(query.probe) - answers,
         refused=refused & frozenset(query.probe),
         nameservers=linux.nameservers(lines("resolv")),
+        pod_nameservers=linux.pod_nameservers(lines("pod-resolv")) if "pod-resolv" in raw else None,
         firewalls=tuple(name for name in ("firewalld", "ufw") if name in raw),
         firewall_intact="firewall-intact" in raw,
         reboot_required=bool(lines("reboot")),
@@ -139,6 +140,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         static_pods=host_records.static_pods(lines("static-pods")),
         balancer_crash=_crash(lines("balancer-container")),
         network_probe=parse_probe(query.network, lines("network")),
+        pod_probe=parse_pod_probe(query.network, lines("network")),
         kubelet_server=word("kubelet-server"),
         api_addresses=tuple(sorted(filter(is_ipv4, set(texts.get("api-addresses", "").split()[:100])))),
         kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),

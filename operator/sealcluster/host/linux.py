@@ -108,6 +108,18 @@ def nameservers(lines: list[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(found))[:6]
 
 
+def pod_nameservers(lines: list[str]) -> tuple[str, ...]:
+    """Return the addresses of both families in resolv.conf that the kubelet passes on: the first three."""
+    found = []
+    for words in (line.split() for line in lines):
+        if len(words) > 1 and words[0] == "nameserver":
+            try:
+                found.append(str(ipaddress.ip_address(words[1].partition("%")[0])))
+            except ValueError:
+                continue
+    return tuple(found[:3])
+
+
 def _network(line: str) -> ipaddress.IPv4Network | None:
     words = line.split()
     try:

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
-from sealcluster.core.network_facts import NetworkProbe, NetworkQuery, Outcome
+from sealcluster.core.network_facts import NetworkProbe, NetworkQuery, Outcome, PodProbe
+from sealcluster.core.objects import printable
 
 _OUTCOMES = {outcome.value: outcome for outcome in Outcome if outcome is not Outcome.UNDECIDED}
+MAX_MISSING = 10
+MAX_NAME = 64
+"""Limits for what a host reports as missing. It ends up in the status."""
 
 
 def probe_lines(query: NetworkQuery | None) -> list[str]:
-    """Return one line for each address to probe."""
+    """Return a line with the namespaces to avoid, and one for each address to probe."""
     if query is None:
         return []
-    lines = [f"pod {address}" for address in query.pods]
+    lines = [" ".join(("avoid", *query.avoided_namespaces))]
+    lines += [f"pod {address}" for address in query.pods]
     if query.service:
         lines.append(f"service {query.service}")
     if query.dns:
@@ -39,3 +44,18 @@ def parse_probe(query: NetworkQuery | None, lines: Iterable[str]) -> NetworkProb
     asked = {*query.pods, query.service, query.dns}
     pairs = (line.partition(" ") for line in lines)
     return {address: _OUTCOMES[word] for address, _, word in pairs if address in asked and word in _OUTCOMES}
+
+
+def parse_pod_probe(query: NetworkQuery | None, lines: Sequence[str]) -> PodProbe | None:
+    """Return what the host's pods get; None if there was no probe."""
+    if query is None:
+        return None
+
+    def after(word: str) -> list[str]:
+        return [line.removeprefix(f"{word} ") for line in lines if line.startswith(f"{word} ")]
+
+    return PodProbe(
+        outcomes=parse_probe(query, after("from-pod")) or {},
+        forwards="off" not in after("forwarding"),
+        missing=tuple(printable(name)[:MAX_NAME] for name in sorted(set(after("missing")))[:MAX_MISSING]),
+    )

@@ -12,7 +12,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
 from sealcluster.core.objects import Object, PodProblem, condition, printable
 from sealcluster.core.redact import Redactor
-from sealcluster.kube.client import KubeClient
+from sealcluster.kube.client import ONLY_METADATA, KubeClient
 from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, EVENTS, NETWORK_POLICIES, PODS, SERVICES
 
 log = logging.getLogger(__name__)
@@ -31,14 +31,16 @@ _ERROR_LINE = re.compile(r"^[EF]\d{4} |^panic: |\blevel=(error|fatal)\b|\[(ERROR
 
 _POLICY_AGENTS = re.compile(r"kube-network-policies|kube-router|calico|cilium|antrea|weave-npc")
 """Parts of the names of container images that enforce NetworkPolicies."""
+_PLAIN_AGENT = "kube-network-policies"
+"""The built-in one, which enforces nothing else."""
 
 
 async def network_objects(client: KubeClient) -> NetworkObjects:
     """Read the network's objects. Pods are listed only for a DaemonSet that has unavailable ones."""
     daemon_sets: dict[str, Object] = {}
-    enforced = False
+    agents: set[str] = set()
     async for found in client.pages(DAEMON_SETS):
-        enforced = enforced or _enforces_policies(found)
+        agents.update(_policy_agents(found))
         if _belongs_to_network(found):
             daemon_sets[_full_name(found)] = found
     unready: list[UnreadyPod] = []
@@ -49,22 +51,25 @@ async def network_objects(client: KubeClient) -> NetworkObjects:
     service = await client.find(SERVICES, "kube-dns", SYSTEM) or {}
     address = str((service.get("spec") or {}).get("clusterIP") or "")
     slices = [found async for found in client.pages(ENDPOINT_SLICES, SYSTEM, labels="kubernetes.io/service-name=kube-dns")]
-    policy = await client.first(NETWORK_POLICIES)
-    policy_beside_dns = policy and await client.first(NETWORK_POLICIES, SYSTEM)
+    policies = [_full_name(found) async for found in client.pages(NETWORK_POLICIES, answer_type=ONLY_METADATA)]
+    policy_namespaces = {name.partition("/")[0] for name in policies}
     return NetworkObjects(
         daemon_sets=frozenset(daemon_sets),
         unready_pods=tuple(unready),
         backend=printable(((template.get("metadata") or {}).get("annotations") or {}).get(BACKEND_ANNOTATION, "")),
         dns_address=address if is_ipv4(address) else "",
         dns_pods=tuple(sorted(pod for found in slices for pod in _ready_endpoints(found))),
-        dns_has_policies=bool(policy_beside_dns),
-        ignored_policy=_full_name(policy) if policy and not enforced else "",
+        dns_has_policies=SYSTEM in policy_namespaces,
+        policy_namespaces=tuple(sorted(policy_namespaces)),
+        has_other_policies=bool(agents - {_PLAIN_AGENT}),
+        ignored_policy=policies[0] if policies and not agents else "",
     )
 
 
-def _enforces_policies(daemon_set: Object) -> bool:
+def _policy_agents(daemon_set: Object) -> list[str]:
+    """Return the agents for NetworkPolicies that the DaemonSet runs."""
     containers = daemon_set["spec"]["template"]["spec"].get("containers") or ()
-    return any(_POLICY_AGENTS.search(container.get("image", "")) for container in containers)
+    return [agent for container in containers for agent in _POLICY_AGENTS.findall(container.get("image", ""))]
 
 
 async def first_pod_error(client: KubeClient, workload: Object) -> PodProblem | None:
@@ -72,6 +77,8 @@ async def first_pod_error(client: KubeClient, workload: Object) -> PodProblem | 
     namespace, selector = workload["metadata"]["namespace"], workload["spec"]["selector"].get("matchLabels") or {}
     labels = ",".join(f"{key}={value}" for key, value in selector.items())
     pods = [pod async for pod in client.pages(PODS, namespace, labels=labels) if not _is_ready(pod)] if labels else []
+    if workload["kind"] != "Job":  # a failed pod of a Job is the reason that is looked for
+        pods = [pod for pod in pods if not _has_ended(pod)]
     for pod in pods:
         error, container = pod_error(pod)
         if container:
@@ -119,7 +126,7 @@ async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyP
     found, crashed = [], []
     async for pod in client.pages(PODS, daemon_set["metadata"]["namespace"], labels=labels):
         owned = any(owner.get("uid") == daemon_set["metadata"]["uid"] for owner in pod["metadata"].get("ownerReferences") or ())
-        if not owned or _is_ready(pod):
+        if not owned or _is_ready(pod) or _has_ended(pod):
             continue
         error, container = pod_error(pod)
         found.append(
@@ -136,6 +143,11 @@ async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyP
 
 def _is_ready(pod: Object) -> bool:
     return condition(pod, "Ready").get("status") == "True"
+
+
+def _has_ended(pod: Object) -> bool:
+    """Return True for a pod that never runs again. A shutdown of its host leaves it behind, and its controller makes another."""
+    return (pod.get("status") or {}).get("phase") in ("Succeeded", "Failed")
 
 
 def pod_error(pod: Object) -> tuple[str, str]:

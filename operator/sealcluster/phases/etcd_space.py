@@ -13,19 +13,21 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import EtcdDatabase, EtcdFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import DEFRAGMENT_JOB
-from sealcluster.core.ops import ClearSpaceAlarm, DefragmentEtcd, Job
+from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_QUOTA_JOB
+from sealcluster.core.ops import ClearSpaceAlarm, DefragmentEtcd, Job, RaiseEtcdQuota
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.disruption import backing_off, reason_not_to_disrupt
 from sealcluster.rules.etcd.health import CORRUPT, FULL, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
+from sealcluster.rules.etcd.quota import quota_with_room
 from sealcluster.rules.etcd.snapshots import STARTUP_DELAY
-from sealcluster.rules.rollout.approval import closed_window
+from sealcluster.rules.rollout.approval import closed_window, missing_approval
 
 DEFRAGMENT = ActionType("defragment", "defragment etcd", Stops.ETCD)
 MAKE_ROOM = ActionType("make-room", "compact and defragment etcd", Stops.ETCD)
+RAISE_QUOTA = ActionType("raise-quota", "raise the quota of etcd to {subject} bytes", Stops.ETCD)
 CLEAR = ActionType("clear", "clear the alarm NOSPACE of etcd", Stops.NOTHING)
 
 CLEAR_JOB = "etcd-clear-alarm"
@@ -57,15 +59,19 @@ class EtcdSpace(Phase):
         return self._plan_prevention(view)
 
     def _plan_recovery(self, view: ClusterView) -> PhasePlan:
-        """Plan the defragmentation of the first full member, or clear the alarm NOSPACE once none is full.
+        """Plan a higher quota or a defragmentation for the first full member, or clear the alarm NOSPACE once none is full.
 
-        All members hold the same objects, so the others are not tried if the first one stays full.
+        All members hold the same objects, so the others are not tried if the first one stays full. The rollout cannot
+        bring a higher quota now, because it writes to etcd. It follows when the alarm is cleared.
         """
         members = in_quorum(view)
         full = next((name for name, etcd in members.items() if exceeds(etcd.database, FULL)), None)
         if full is None:
             clearings = [Action(self.name, CLEAR, name, why="there is room again", job=CLEAR_JOB) for name in members]
             return self._plan_one_of(view, clearings)
+        higher = quota_with_room(view, view.hosts[full], members[full].database)
+        if higher is not None and missing_approval(view, self.name) is None:
+            return PhasePlan((Action(self.name, RAISE_QUOTA, full, why="it is out of space", subject=str(higher), job=ETCD_QUOTA_JOB),))
         if _may_shrink(view, view.hosts[full], members[full]):
             return PhasePlan((Action(self.name, MAKE_ROOM, full, why="it is out of space", job=DEFRAGMENT_JOB),))
         quota = members[full].database.quota // MIB
@@ -123,7 +129,12 @@ class EtcdSpace(Phase):
         return Problem(Reason.ETCD_CORRUPT, text, phase=self.name, cluster=True)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Clear the alarm, or defragment the host's member. The history of a full one is compacted first."""
+        """Clear the alarm, raise the quota of the host's member, or defragment it. The history of a full one is compacted first."""
+        if action.type is RAISE_QUOTA:
+            raising = RaiseEtcdQuota(int(action.subject), action.host)
+            job = Job(ETCD_QUOTA_JOB, digest(action.subject, _content_digest(in_quorum(view)[action.host])), raising, TIMEOUT)
+            await context.executor.run(action.host, job, reason=Reason.SETTINGS_FAILED)
+            return
         etcd = in_quorum(view)[action.host]
         if action.type is CLEAR:
             job = Job(CLEAR_JOB, _content_digest(etcd), ClearSpaceAlarm(), timeout=60)

@@ -22,7 +22,15 @@ from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, ROOTFS_FILES_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
+from sealcluster.core.journal_steps import (
+    ETCD_PATCH_JOB,
+    ETCD_QUOTA_JOB,
+    INIT_SCRIPT,
+    ROOTFS_FILES_JOB,
+    SETTINGS_JOB,
+    UPDATE_JOB,
+    UPGRADE_JOB,
+)
 from sealcluster.core.ops import FILES_REFUSED, Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
@@ -43,9 +51,10 @@ from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import cordoned, third_member
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
+from sealcluster.rules.etcd.quota import quota_too_low
 from sealcluster.rules.etcd.versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address, hosts_file_written
-from sealcluster.rules.kubeadm_inputs import patches
+from sealcluster.rules.kubeadm_inputs import has_trial, patches
 from sealcluster.rules.kubernetes_versions import (
     describe_versions_ahead,
     needs_kubeadm,
@@ -242,6 +251,7 @@ class Rollout(Phase):
         if waiting:
             yield from missing_patches(view, self.name)
             yield from obstacles_to_upgrade(view, self.name)
+            yield from quota_too_low(view, self.name)
         yield from flag_check.refused_flags(view, self.name)
 
     def _edits_that_would_be_lost(self, view: ClusterView, host: HostView) -> Iterator[Problem]:
@@ -353,7 +363,7 @@ class Rollout(Phase):
         Files that the API server has refused are tried again only on request, because each try stops it.
         """
         subject = ""
-        if host.is_control_plane and view.updates.api_server_files:
+        if has_trial(view, host):
             subject = view.updates.control_plane_settings  # so that a failure does not count for other files
         action = Action(
             self.name,
@@ -539,7 +549,7 @@ def _kubeadm_is_about_to_run(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's update runs kubeadm, and no job of ours has left its static pods half changed."""
     if not needs_settings(view, host) and not needs_kubeadm(view, host):
         return False
-    return not upgrade_interrupted(host) and not running_job(host, ETCD_PATCH_JOB)
+    return not upgrade_interrupted(host) and not running_job(host, ETCD_PATCH_JOB, ETCD_QUOTA_JOB)
 
 
 def _missing_patch_directory(view: ClusterView, host: HostView) -> str | None:

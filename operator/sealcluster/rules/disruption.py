@@ -12,7 +12,16 @@ from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_PATCH_JOB, INIT_SCRIPT, JOIN_JOB, MOVE_JOB, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.journal_steps import (
+    DEFRAGMENT_JOB,
+    ETCD_PATCH_JOB,
+    ETCD_QUOTA_JOB,
+    INIT_SCRIPT,
+    JOIN_JOB,
+    MOVE_JOB,
+    SETTINGS_JOB,
+    UPGRADE_JOB,
+)
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import MAINTENANCE
@@ -28,6 +37,7 @@ from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, reb
 
 _STOPPING_JOBS = (
     ETCD_PATCH_JOB,
+    ETCD_QUOTA_JOB,
     UPGRADE_JOB,
     SETTINGS_JOB,
     INIT_CRI,

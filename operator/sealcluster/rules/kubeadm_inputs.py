@@ -75,6 +75,11 @@ def api_server_files(view: ClusterView) -> tuple[File, ...]:
     return tuple(view.updates.api_server_files.values())
 
 
+def has_trial(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host starts its static pods with new settings before the cluster stores them, and takes back what they refuse."""
+    return host.is_control_plane and bool(view.updates.api_server_files or view.spec.kubeadm.etcd_tuning)
+
+
 def image_has_audit_policy(view: ClusterView) -> bool:
     """Return whether the rootfs image contains an audit policy."""
     return view.rootfs is not None and AUDIT_POLICY in view.rootfs.small_files

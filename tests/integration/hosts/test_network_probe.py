@@ -1,13 +1,14 @@
-"""The probe of the pod network, between two network namespaces of its own."""
+"""The probe of the pod network, between network namespaces of its own."""
 
+import json
 import os
 import subprocess
 import sys
 
 import pytest
 
-from sealcluster.core.network_facts import NetworkQuery, Outcome
-from sealcluster.host.network_probe import parse_probe, probe_lines
+from sealcluster.core.network_facts import NetworkQuery, Outcome, PodProbe
+from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.scripts import STRICT, load
 
 pytestmark = pytest.mark.lab
@@ -58,11 +59,56 @@ def pair():
             subprocess.run(["ip", "netns", "delete", name], check=False, capture_output=True)
 
 
+def lines_of(host, query, root):
+    script = f"{STRICT}R={root}\n{load('base')}\n{load('pod_sandboxes')}\n{load('network_probe')}\nprobe_network"
+    return run("ip", "netns", "exec", host, "sh", "-c", script, input="".join(f"{line}\n" for line in probe_lines(query))).splitlines()
+
+
 def probe(host, **asked):
     query = NetworkQuery(**asked)
-    script = f"{STRICT}R=\n{load('base')}\n{load('network_probe')}\nprobe_network"
-    output = run("ip", "netns", "exec", host, "sh", "-c", script, input="".join(f"{line}\n" for line in probe_lines(query)))
-    return list(parse_probe(query, output.splitlines()).values())
+    return list(parse_probe(query, lines_of(host, query, "/nonexistent")).values())
+
+
+def of_pods(host, root, **asked):
+    query = NetworkQuery(**asked)
+    return parse_pod_probe(query, lines_of(host, query, root))
+
+
+def write(root, path, text="program", mode=0o755):
+    file = root / path
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+    file.chmod(mode)
+
+
+@pytest.fixture
+def pod(pair, tmp_path):
+    """Provides the namespace of a pod in `shop` behind the host, and describes it below tmp_path as containerd does."""
+    host, peer = pair
+    name = f"probe{os.getpid()}c"
+    run("ip", "netns", "add", name)
+    try:
+        run("ip", "-n", host, "link", "add", "veth", "type", "veth", "peer", "name", "eth0", "netns", name)
+        for namespace, device, address in ((host, "veth", "100.64.1.1"), (name, "eth0", "100.64.1.2")):
+            run("ip", "-n", namespace, "addr", "add", f"{address}/24", "dev", device)
+            run("ip", "-n", namespace, "link", "set", device, "up")
+        run("ip", "-n", name, "link", "set", "lo", "up")
+        run("ip", "-n", name, "route", "add", "default", "via", "100.64.1.1")
+        run("ip", "-n", peer, "route", "add", "100.64.1.0/24", "via", "100.64.0.1")
+        forward(host, 1)
+        annotations = {"io.kubernetes.cri.container-type": "sandbox", "io.kubernetes.cri.sandbox-namespace": "shop"}
+        config = {"annotations": annotations, "linux": {"namespaces": [{"type": "pid"}, {"type": "network", "path": f"/run/netns/{name}"}]}}
+        task = "run/containerd/io.containerd.runtime.v2.task/k8s.io/1"
+        write(tmp_path, f"{task}/config.json", json.dumps(config, separators=(",", ":")))
+        write(tmp_path, f"{task}/init.pid", "1")
+        (tmp_path / "proc").symlink_to("/proc")
+        yield name
+    finally:
+        run("ip", "netns", "delete", name)
+
+
+def forward(host, value):
+    run("ip", "netns", "exec", host, "sh", "-c", f"echo {value} >/proc/sys/net/ipv4/ip_forward")
 
 
 def drop(namespace, *match):
@@ -93,3 +139,46 @@ def test_dropped_packets_make_every_probe_silent(pair):
     host, peer = pair
     drop(peer, "INPUT")
     assert probe(host, pods=(PEER,), service="100.64.0.3", dns=BEYOND_THE_GATEWAY, dns_name=NAME) == [Outcome.SILENT] * 3
+
+
+@pytest.mark.parametrize("asked", [{"pods": (PEER,)}, {"service": PEER}, {"dns": PEER, "dns_name": NAME}], ids=["pod", "service", "dns"])
+def test_a_pod_is_silent_behind_a_host_that_does_not_forward(pair, pod, tmp_path, asked):
+    host, _ = pair
+    assert of_pods(host, tmp_path, **asked) == PodProbe({PEER: Outcome.ANSWERED})
+    forward(host, 0)
+    assert of_pods(host, tmp_path, **asked) == PodProbe({PEER: Outcome.SILENT}, forwards=False)
+
+
+def test_no_probe_starts_in_a_pod_with_a_policy_or_a_tunnel_of_its_own(pair, pod, tmp_path):
+    host, _ = pair
+    assert of_pods(host, tmp_path, service=PEER, avoided_namespaces=("bank", "shop")) == PodProbe()
+    assert of_pods(host, tmp_path, service=PEER, avoided_namespaces=("shopping",)).outcomes
+    assert of_pods(host, tmp_path, pods=(BEYOND_THE_GATEWAY,)) == PodProbe()
+    run("ip", "-n", pod, "link", "add", "vpn", "up", "type", "veth", "peer", "name", "far")
+    assert of_pods(host, tmp_path, service=PEER) == PodProbe()
+
+
+FLANNEL = {"plugins": [{"type": "flannel", "delegate": {"hairpinMode": True}}, {"type": "portmap"}]}
+CALICO = {"plugins": [{"type": "calico", "datastore_type": "kubernetes", "ipam": {"type": "calico-ipam"}, "policy": {"type": "k8s"}}]}
+
+
+@pytest.mark.parametrize(
+    ("name", "configuration", "needed"),
+    [
+        ("10-flannel.conflist", FLANNEL, ("/run/flannel/subnet.env", "bridge", "flannel", "host-local", "loopback", "portmap")),
+        ("10-calico.conflist", CALICO, ("calico", "calico-ipam", "loopback")),
+        ("05-cilium.conf", {"type": "cilium-cni"}, ("cilium-cni", "loopback")),
+    ],
+)
+def test_what_the_first_cni_configuration_needs_must_be_where_containerd_looks(pair, tmp_path, name, configuration, needed):
+    host, _ = pair
+    write(tmp_path, f"etc/cni/net.d/{name}", json.dumps(configuration, indent=2))
+    write(tmp_path, "etc/cni/net.d/99-unused.conf", '{"type": "unused"}')
+    assert of_pods(host, tmp_path).missing == needed
+    for each in needed:
+        write(tmp_path, each[1:] if each.startswith("/") else f"opt/cni/bin/{each}")
+    assert of_pods(host, tmp_path).missing == ()
+    write(tmp_path, "etc/containerd/config.toml", "# bin_dir = '/opt/cni/bin'\nbin_dirs = ['/srv/a',\n '/srv/b']\n")
+    (tmp_path / "srv").mkdir()
+    (tmp_path / "opt/cni/bin").rename(tmp_path / "srv/b")
+    assert of_pods(host, tmp_path).missing == ()

@@ -184,6 +184,7 @@ async def test_the_objects_of_the_pod_network_are_read(workload: KubeWorkload, c
         dns_address=service["spec"]["clusterIP"],
         dns_pods=(("100.64.1.2", "w1"),),
         dns_has_policies=True,
+        policy_namespaces=("kube-system",),
         ignored_policy="kube-system/deny",
     )
 

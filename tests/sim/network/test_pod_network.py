@@ -249,3 +249,51 @@ def test_after_the_restore_of_a_snapshot_from_before_a_move_the_nodes_have_the_p
         assert (alarms, sim.last.view.state.restore.pending) == ([], ())
 
     simulate(cluster("m1", "w1", "w2", images=images(network)), scenario)
+
+
+def test_what_only_pods_lack_is_named_within_90_seconds():
+    async def scenario(sim):
+        await sim.settled()
+        network = pods(sim)
+        faults = [
+            (network.not_forwarding, "w3", "w3 forwards no packets of pods: set net.ipv4.ip_forward=1 there"),
+            (network.not_forwarding, "w1", "w1 forwards no packets of pods: set net.ipv4.ip_forward=1 there"),  # it has a pod of DNS
+            (network.dropping_forwarded, "w2", "pods on w2 reach no pod on other hosts, unlike their host: does a firewall drop"),
+            (network.without_plugins, "w2", "new pods cannot start on w2: the CNI configuration of w2 needs bridge, flannel, which"),
+        ]
+        for faulty, host, expected in faults:
+            faulty.add(host)
+            message = await alarm(sim)
+            assert message.startswith(expected)
+            assert ";" not in message
+            faulty.clear()
+            await sim.settled(30)
+
+    simulate(cluster(*FOUR, images=images()), scenario)
+
+
+def test_a_deny_all_policy_in_every_namespace_is_no_fault_and_hides_none_in_the_kernel():
+    async def scenario(sim):
+        alarms = record_alarms(sim)
+        await sim.settled()
+        pods(sim).denying_namespaces.update(("default", "kube-system"))
+        await asyncio.sleep(300)
+        assert (alarms, sim.last.ready) == ([], True)
+        pods(sim).not_forwarding.add("w2")
+        pods(sim).without_plugins.add("w2")
+        new_pods, forwarding = (await alarm(sim)).split("; ")
+        assert (new_pods.startswith("new pods cannot start on w2"), forwarding.startswith("w2 forwards no packets")) == (True, True)
+
+    simulate(cluster(*FOUR, images=images()), scenario)
+
+
+def test_silent_pods_of_another_network_are_a_fault_only_on_a_host_that_does_not_forward():
+    async def scenario(sim):
+        await sim.settled()
+        pods(sim).dropping_forwarded.add("w2")
+        report = await sim.until(lambda report: condition(report).message.endswith("pods on w2, which a policy may drop"), 180)
+        assert report.ready
+        pods(sim).not_forwarding.add("w2")
+        assert (await alarm(sim)).startswith("w2 forwards no packets of pods")
+
+    simulate(cluster(*FOUR, images=images(CNI)), scenario)

@@ -10,7 +10,7 @@ from functools import lru_cache
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
-from simulator.model import certificate_texts, expiry
+from simulator.model import certificate_texts, etcd_tuning, expiry
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
 from simulator.model.machine import API_SERVER_CRASHES, ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
@@ -116,7 +116,10 @@ class ControlPlanes:
     def _etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
         binds = all(self.network.at(address) is machine for address in machine.node_ips[:1])
-        return valid and binds and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
+        starts = binds and not etcd_tuning.refusal(etcd_tuning.of(machine))
+        return (
+            valid and starts and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
+        )
 
     def etcd_healthy(self, machine: Machine, kube: ModelKube, now: float) -> bool:
         """True if the member on this machine answers reads that need a quorum."""

@@ -44,7 +44,8 @@ class EtcdCluster:
     id: str
     alive: Callable[[Member], bool]
     members: dict[str, Member] = field(default_factory=dict)
-    quota: int = 2048 * MIB
+    own_quota: Callable[[Member], int] = lambda _member: 0
+    """Returns the quota in a member's manifest; 0 if it has none."""
     objects: int = 8 * MIB
     """Bytes of the present objects."""
     history: int = 0
@@ -68,17 +69,21 @@ class EtcdCluster:
     @alarm.setter
     def alarm(self, full: bool) -> None:
         if full:
-            self._grow(self.quota - self.objects)
+            self._grow(min(map(self.quota, self.members.values())) - self.objects)
             self.alarms.add(EtcdAlarm("NOSPACE", min(self.members)))
         else:
             self.delete(self.objects - EtcdCluster.objects)
+
+    def quota(self, member: Member) -> int:
+        """Return the bytes to which this member limits its database."""
+        return self.own_quota(member) or 2048 * MIB
 
     def write(self, size: int) -> None:
         """Add objects of this size. Unused space is taken first. A member that reaches the quota raises NOSPACE."""
         if self.alarms:
             raise EtcdRefused(NO_SPACE)
         self._grow(size)
-        self.alarms |= {EtcdAlarm("NOSPACE", m.id) for m in self.members.values() if m.size >= self.quota and self.alive(m)}
+        self.alarms |= {EtcdAlarm("NOSPACE", m.id) for m in self.members.values() if m.size >= self.quota(m) and self.alive(m)}
 
     def _grow(self, size: int) -> None:
         self.objects += size
@@ -104,7 +109,7 @@ class EtcdCluster:
     def database(self, member: Member) -> EtcdDatabase:
         """``etcdctl endpoint status``."""
         held = self.objects + self.history
-        return EtcdDatabase(max(member.size, held), max(member.used, held), self.quota, self.revision)
+        return EtcdDatabase(max(member.size, held), max(member.used, held), self.quota(member), self.revision)
 
     def voters(self) -> list[Member]:
         """Voting members."""

@@ -22,7 +22,7 @@ from sealcluster.core.ops import (
     TakeSnapshot,
 )
 from simulator.fake_store import content_of
-from simulator.model import api_server_files, configs
+from simulator.model import api_server_files, configs, etcd_tuning
 from simulator.model.content_ops import read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
 from simulator.model.etcd import EtcdCluster, Member
@@ -190,7 +190,9 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     for name, value in content.items():
         setattr(kube, name, copy.deepcopy(value))
     cluster_id = hashlib.sha256(run.job.digest.encode()).hexdigest()[:16]
-    kube.etcd = EtcdCluster(cluster_id, kube.etcd.alive, version=_minor(_image_in(machine.aside["etcd.yaml"])))
+    kube.etcd = EtcdCluster(
+        cluster_id, kube.etcd.alive, own_quota=kube.etcd.own_quota, version=_minor(_image_in(machine.aside["etcd.yaml"]))
+    )
     member = kube.etcd.found(machine.owner.name if machine.owner else "", machine.peer_url, machine.name)
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
     machine.prepared, machine.restores = None, machine.restores | {run.job.digest}
@@ -214,6 +216,7 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
             run.model.violate(f"{machine.name}: {image} cannot join an etcd cluster of a newer version")
         machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
         manifest = f"# cluster {kube.etcd.id}\n    image: {image}\n".encode()
+        manifest = etcd_tuning.with_flags(manifest, etcd_tuning.in_manifest(machine.aside["etcd.yaml"]))
         machine.aside["etcd.yaml"] = machine.manifest_copies["etcd.yaml"] = manifest
         machine.healthy_manifests.pop("etcd.yaml", None)
         member.name, member.started = machine.owner.name if machine.owner else "", True

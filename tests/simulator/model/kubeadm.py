@@ -9,7 +9,7 @@ import hashlib
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import FILES_REFUSED, KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
 from simulator.clock import true_time
-from simulator.model import api_server_files, certificate_texts, configs
+from simulator.model import api_server_files, certificate_texts, configs, etcd_tuning
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
 from simulator.model.etcd import EtcdRefused, Member
@@ -83,7 +83,11 @@ def write_manifests(run: Execution, kube: ModelKube) -> None:
 def _write_manifest(machine: Machine, kube: ModelKube, name: str, version: str) -> None:
     """Write a static pod from the configuration that the cluster stores."""
     flags = api_server_files.flags(machine, kube.api_server_files) if name == "kube-apiserver.yaml" else b""
-    machine.files.write(f"{MANIFESTS}/{name}", _manifest(kube, name, version) + flags, 0o600)
+    manifest = _manifest(kube, name, version) + flags
+    if name == "etcd.yaml":  # an upgrade keeps the quota that etcd runs with
+        quota = {flag: value for flag, value in etcd_tuning.of(machine).items() if flag == etcd_tuning.QUOTA}
+        manifest = etcd_tuning.with_flags(manifest, _stored_etcd_flags(kube) | quota)
+    machine.files.write(f"{MANIFESTS}/{name}", manifest, 0o600)
 
 
 def _manifest(kube: ModelKube, name: str, version: str) -> bytes:
@@ -91,7 +95,12 @@ def _manifest(kube: ModelKube, name: str, version: str) -> bytes:
 
 
 def _etcd_manifest(kube: ModelKube, machine: Machine) -> bytes:
-    return _manifest(kube, "etcd.yaml", _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version))
+    manifest = _manifest(kube, "etcd.yaml", _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version))
+    return etcd_tuning.with_flags(manifest, _stored_etcd_flags(kube))
+
+
+def _stored_etcd_flags(kube: ModelKube) -> dict[str, str]:
+    return etcd_tuning.configured((kube.settings or kube.first_settings).encode())
 
 
 def _etcd_tag(kubeadm: list[str], version: str) -> str:
@@ -421,10 +430,12 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
     machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
+    _undo_interrupted_etcd_trial(machine)
     api_server_files.put(machine, op.files)
     _undo_interrupted_trial(machine)
     await come_back(run, 90.0)
     if kube is not None and op.trial:
+        await _tune_etcd(run, etcd_tuning.configured(op.trial))
         await _try_files(run, kube, op.trial)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
@@ -436,6 +447,7 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
         kube.settings, kube.version = op.config.decode(), version
     await run.spend(0.3)
     if op.config:
+        await _tune_etcd(run, _stored_etcd_flags(kube))
         _write_manifest(machine, kube, "kube-apiserver.yaml", kube.version)
         await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
         machine.healthy_manifests = {}
@@ -453,6 +465,30 @@ def _undo_interrupted_trial(machine: Machine) -> None:
     working, present = machine.manifest_copies.get("kube-apiserver.yaml"), machine.files.read(api_server_files.MANIFEST) or b""
     if machine.files.exists(RESTARTING) and working and api_server_files.named(working) != api_server_files.named(present):
         machine.files.write(api_server_files.MANIFEST, working, 0o600)
+
+
+def _undo_interrupted_etcd_trial(machine: Machine) -> None:
+    working = machine.manifest_copies.get("etcd.yaml")
+    if machine.files.exists(RESTARTING) and working and etcd_tuning.in_manifest(working) != etcd_tuning.of(machine):
+        etcd_tuning.put(machine, etcd_tuning.in_manifest(working))
+
+
+async def _tune_etcd(run: Execution, flags: dict[str, str]) -> None:
+    """Start etcd with these flags. If it crashes, put its former ones back."""
+    machine = run.machine
+    former = etcd_tuning.of(machine)
+    if flags == former:
+        return
+    leave(run, etcd=True)
+    etcd_tuning.put(machine, flags)
+    if refusal := etcd_tuning.refusal(flags):
+        machine.units.start("kubelet", run.now)
+        await run.spend(1.0)
+        etcd_tuning.put(machine, former)
+        await come_back(run, 90.0)
+        raise Failed(FILES_REFUSED, f"etcd keeps crashing (exit code 1): {refusal}")
+    await come_back(run)
+    etcd_tuning.keep_copy(machine)
 
 
 async def _try_files(run: Execution, kube: ModelKube, config: bytes) -> None:

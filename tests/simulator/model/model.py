@@ -10,6 +10,7 @@ from typing import Any
 
 from sealcluster.core.images import version_numbers
 from simulator.clock import true_time
+from simulator.model import etcd_tuning
 from simulator.model.control_plane import ControlPlanes
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.expiry import rotate_kubelet_certificate
@@ -80,6 +81,7 @@ class Model:
         """Create a cluster, as `kubeadm init` does."""
         number = len(self.control_planes.by_ca) + self.ledger.init_starts[owner]
         kube = ModelKube(owner, ca, domain, port, version, EtcdCluster(f"{self.seed & 0xFFFF:08x}{number:08x}", self._member_alive))
+        kube.etcd.own_quota = lambda member: int(etcd_tuning.of(self.machine(member.machine)).get(etcd_tuning.QUOTA, 0))
         kube.admins_bound = version_numbers(version) >= (1, 29)
         if (before := self.control_planes.by_ca.get(ca)) is not None:
             kube.former_etcd = [*before.former_etcd, before.etcd]

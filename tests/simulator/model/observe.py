@@ -47,6 +47,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     since, bridge = machine.bridge
     unmanaged = (path for path in (*query.files, *machine.files.below(API_SERVER_FILES)) if path not in machine.managed)
     files = machine.managed_files() | {path: ManagedFile("", machine.files.sha256(path)) for path in unmanaged}
+    probed = _network_probe(model, machine, query.network)
     return HostFacts(
         machine_id=machine.machine_id,
         hostname=machine.hostname,
@@ -81,6 +82,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         unanswered=frozenset((a, p) for a, p in query.probe if not model.control_planes.connects(machine, a, p, now)),
         refused=frozenset((a, p) for a, p in query.probe if _refuses(model, machine, a, p)),
         nameservers=hardware.nameservers,
+        pod_nameservers=hardware.nameservers if query.preflight else None,
         firewalls=(machine.firewall,) if machine.firewall else (),
         firewall_intact=machine.firewall_rules is not None,
         reboot_required=query.reboot and machine.files.exists(REBOOT_REQUIRED),
@@ -105,7 +107,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         manifests=machine.files.names(MANIFESTS),
         static_pods=machine.static_pods(),
         pod_images=_pod_images(machine),
-        network_probe=_network_probe(model, machine, query.network),
+        network_probe=probed,
+        pod_probe=model.control_planes.pod_network.probe_from_pods(machine, query.network, probed) if query.network and probed else None,
         kubelet_server=machine.files.text(KUBELET_CONF).removeprefix("server: ").strip(),
         api_addresses=() if "init" in machine.journal else tuple(etc_hosts.addresses(machine.hosts_text, _api_name(machine))),
         peer_address=machine.peer_address,

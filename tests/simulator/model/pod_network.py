@@ -7,7 +7,7 @@ import ipaddress
 from dataclasses import dataclass, field
 from functools import lru_cache
 
-from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, NetworkProbe, NetworkQuery, Outcome, UnreadyPod
+from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, NetworkProbe, NetworkQuery, Outcome, PodProbe, UnreadyPod
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.machine import Machine
 from simulator.model.network import Network
@@ -50,6 +50,14 @@ class PodNetwork:
     """The last line of each agent that crashes."""
     broken_proxies: set[str] = field(default_factory=set)
     """Machines whose kube-proxy runs but has written no rules."""
+    not_forwarding: set[str] = field(default_factory=set)
+    """Machines with net.ipv4.ip_forward=0."""
+    dropping_forwarded: set[str] = field(default_factory=set)
+    """Machines whose firewall drops what they forward."""
+    without_plugins: set[str] = field(default_factory=set)
+    """Machines whose CNI programs are gone."""
+    denying_namespaces: set[str] = field(default_factory=set)
+    """Namespaces with a policy that denies everything. Each machine has a pod in `default`."""
     dns_policy: bool = False
     """True if a NetworkPolicy keeps everything but pods from cluster DNS."""
     dns_starting: bool = False
@@ -119,7 +127,28 @@ class PodNetwork:
             backend="vxlan" if has_agents else "",
             dns_address=DNS_ADDRESS,
             dns_pods=tuple((_address(node.pod_subnet, 2), node.name) for node in self.dns_nodes(kube)),
-            dns_has_policies=self.dns_policy,
+            dns_has_policies=self._dns_is_closed,
+            policy_namespaces=tuple(sorted(self.denying_namespaces | ({"kube-system"} if self.dns_policy else set()))),
+        )
+
+    @property
+    def _dns_is_closed(self) -> bool:
+        return self.dns_policy or "kube-system" in self.denying_namespaces
+
+    def forwards(self, machine: str) -> bool:
+        """Return True if packets pass between the machine's pods and other machines."""
+        return machine not in self.not_forwarding and machine not in self.dropping_forwarded
+
+    def probe_from_pods(self, machine: Machine, query: NetworkQuery, of_host: NetworkProbe) -> PodProbe:
+        """Return what the script finds for the pods of this machine."""
+        passes = self.forwards(machine.name) and "default" not in self.denying_namespaces
+        asked = [
+            address for address, outcome in of_host.items() if outcome is Outcome.ANSWERED and "default" not in query.avoided_namespaces
+        ]
+        return PodProbe(
+            outcomes=dict.fromkeys(asked, Outcome.ANSWERED if passes else Outcome.SILENT),
+            forwards=machine.name not in self.not_forwarding,
+            missing=("bridge", "flannel") if machine.name in self.without_plugins else (),
         )
 
     def probe(self, machine: Machine, kube: ModelKube | None, query: NetworkQuery, now: float, *, api_answers: bool) -> NetworkProbe:
@@ -136,7 +165,7 @@ class PodNetwork:
         has_rules = kube.proxies.get(machine.name, now) <= now and machine.name not in self.broken_proxies
         if has_rules and api_answers:
             outcomes[query.service] = Outcome.ANSWERED
-        allowed = (node for node in self.dns_nodes(kube) if node is own or not self.dns_policy)
+        allowed = (node for node in self.dns_nodes(kube) if node is own or (not self._dns_is_closed and self.forwards(node.machine)))
         if query.dns and has_rules and any(self.connects(own, node, now) for node in allowed):
             outcomes[query.dns] = Outcome.WRONG if self.dns_wrong else Outcome.ANSWERED
         return outcomes
@@ -146,7 +175,7 @@ class PodNetwork:
         target = kube.node_with_subnet(f"{prefix}.0/24")
         if target is None or not self._has_routes(own, now) or not target.tunnel_address:
             return Outcome.UNROUTED
-        is_dropped = target.machine in self.closed_to_pods if last == "1" else self.dns_policy
+        is_dropped = target.machine in self.closed_to_pods if last == "1" else self._dns_is_closed or not self.forwards(target.machine)
         if is_dropped or not self.connects(own, target, now):
             return Outcome.SILENT
         return Outcome.ANSWERED if self.works_between(own, target, now) else Outcome.ONLY_SMALL

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import LeaveControlPlane, PatchEtcd, PrepareUpdate, PullImages, ReconnectClients
+from sealcluster.core.ops import LeaveControlPlane, PatchEtcd, PrepareUpdate, PullImages, RaiseEtcdQuota, ReconnectClients
+from simulator.model import etcd_tuning
 from simulator.model.content_ops import pull_images, read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, etcd_version
 from simulator.model.execution import Execution, Failed, simulates
@@ -63,6 +64,17 @@ async def patch_etcd(run: Execution, op: PatchEtcd) -> None:
     await run.spend(1.0)
     machine.files.write(path, re.sub(r"/etcd:\S+", f"/etcd:{op.tag}", machine.files.text(path)).encode(), 0o600)
     machine.manifest_copies["etcd.yaml"] = machine.files.text(path).encode()
+    await come_back(run)
+
+
+@simulates(RaiseEtcdQuota, seconds=(5.0, 20.0))
+async def raise_etcd_quota(run: Execution, op: RaiseEtcdQuota) -> None:
+    """Restart the control plane with another quota of etcd."""
+    await come_back(run)
+    leave(run, etcd=True)
+    await run.spend(1.0)
+    etcd_tuning.put(run.machine, {**etcd_tuning.of(run.machine), etcd_tuning.QUOTA: str(op.quota)})
+    etcd_tuning.keep_copy(run.machine)
     await come_back(run)
 
 

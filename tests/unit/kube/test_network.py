@@ -2,8 +2,8 @@
 
 import pytest
 
-from sealcluster.kube.client import KubeClient
-from sealcluster.kube.network import last_error, network_objects, pod_error
+from sealcluster.kube.client import PAGE, KubeClient
+from sealcluster.kube.network import first_pod_error, last_error, network_objects, pod_error
 
 CRASHED = {"terminated": {"exitCode": 1, "reason": "Error"}}
 
@@ -58,4 +58,28 @@ async def test_a_policy_is_ignored_unless_an_agent_enforces_it(api, image, has_p
     api.will((200, {"items": [daemon_set(image)]}), 404, (200, {"items": []}), (200, {"items": policies}))
     found = await network_objects(KubeClient(api.transport))
     assert (found.ignored_policy, found.dns_has_policies) == (ignored, False)
-    assert (api.asked[3].path, api.asked[3].query) == ("/apis/networking.k8s.io/v1/networkpolicies", {"limit": "1"})
+    assert (api.asked[3].path, api.asked[3].query) == ("/apis/networking.k8s.io/v1/networkpolicies", {"limit": str(PAGE)})
+    assert (found.policy_namespaces, found.has_other_policies) == (("shop",) * has_policy, "calico" in image)
+
+
+def left_by_a_shutdown(phase, code):
+    status = {"phase": phase, "reason": "Terminated", "containerStatuses": [{"name": "agent", "state": {"terminated": {"exitCode": code}}}]}
+    return {"metadata": {"name": f"agent-{code}", "ownerReferences": [{"uid": "1"}]}, "spec": {"nodeName": "w1"}, "status": status}
+
+
+ENDED_PODS = {"items": [left_by_a_shutdown("Succeeded", 0), left_by_a_shutdown("Failed", 137)]}
+SELECTOR = {"selector": {"matchLabels": {"app": "agent"}}}
+
+
+async def test_pods_of_the_network_that_a_shutdown_has_ended_are_not_unready(api):
+    proxy = daemon_set("kube-proxy")
+    proxy = {"metadata": {"namespace": "kube-system", "name": "kube-proxy", "uid": "1"}, "spec": proxy["spec"] | SELECTOR}
+    api.will((200, {"items": [{**proxy, "status": {"numberUnavailable": 1}}]}), (200, ENDED_PODS), 404, *[(200, {"items": []})] * 2)
+    assert (await network_objects(KubeClient(api.transport))).unready_pods == ()
+
+
+@pytest.mark.parametrize(("kind", "is_named"), [("Deployment", False), ("Job", True)])
+async def test_a_failed_pod_explains_only_a_job(api, kind, is_named):
+    api.will((200, ENDED_PODS), 404)
+    problem = await first_pod_error(KubeClient(api.transport), {"kind": kind, "metadata": {"namespace": "shop"}, "spec": SELECTOR})
+    assert (problem is not None) == is_named

@@ -39,6 +39,7 @@ GOOD = {
     "routes": "eth0 0000000A 00000000 0001 0 0 0 00FFFFFF 0 0 0",
     "listening": "0016",
     "resolv": "nameserver 10.0.0.2",
+    "pod-resolv": "nameserver fe80::1%eth0",
     "leftovers": "/etc/kubernetes/admin.conf",
     "answers": "10.0.0.1 6443",
     "owner": "c0ffee m1",

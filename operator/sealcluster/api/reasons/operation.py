@@ -128,7 +128,8 @@ OPERATION: Mapping[Reason, Entry] = {
         "The database of etcd has reached its quota, so the cluster can only be read, and objects deleted. SealCluster compacts and "
         "defragments it. It is Stalled only if that leaves too little room.",
         "Delete objects that you do not need. SealCluster then makes room and clears the alarm; without the operator, run "
-        "`sealcluster retry` a minute later. No member has to be replaced, and no snapshot restored.",
+        "`sealcluster retry` a minute later. Or raise quota-backend-bytes in spec.kubeadm.cluster.etcd.local.extraArgs. "
+        "No member has to be replaced, and no snapshot restored.",
     ),
     Reason.ETCD_CORRUPT: for_cluster(
         C.ETCD_HEALTHY,
@@ -189,7 +190,7 @@ OPERATION: Mapping[Reason, Entry] = {
         TRANSIENT,
         "Changed settings (spec.kubeadm, spec.apiServer, spec.network.proxyMode) could not be applied. No other host is updated meanwhile.",
         "Read the last lines in status.lastFailure, and correct or undo the change. SealCluster retries, unless an API server refused "
-        "to start with the files of spec.apiServer.",
+        "to start with the files of spec.apiServer, or etcd with its flags.",
     ),
     Reason.TASK_FAILED: for_host(
         C.WORKERS_READY,

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from sealcluster.api.base import ApiModel, Immutable
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.kubeadm import ETCD_TUNING
 from sealcluster.api.spec import SealClusterSpec
 
 SETTINGS = ("spec.kubeadm.cluster", "spec.kubeadm.kubelet", "spec.kubeadm.kubeProxy", "spec.network.proxyMode")
@@ -25,6 +26,7 @@ CONVERTED = {_ADOPT: "converted"}
 """What is on record from the start of the conversion on."""
 _CERTIFICATE_NAMES = (("etcd", "local", "serverCertSANs"), ("etcd", "local", "peerCertSANs"))
 """Fields of etcd's settings that may change: only certificates contain their values, and those are issued again."""
+_ETCD = "spec.kubeadm.cluster.etcd"
 _FIXED_FLAGS = ("advertise-address", "secure-port", "etcd-prefix")
 """Flags of the API server that would move it, or its data, away from where the joined hosts expect them."""
 
@@ -60,7 +62,7 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
 
     A field that `made` lacks was not immutable in the release that recorded it, so it may have any value, unless it is optional.
     """
-    made = {**dict.fromkeys(_OPTIONAL, _UNSET), **made} if made else made
+    made = {**dict.fromkeys(_OPTIONAL, _UNSET), **with_tunable_etcd(made, spec)} if made else made
     fields = [
         FieldError(path, f"cannot be changed from {made[path]} to {value}: {why}", Reason.IMMUTABLE_FIELD)
         for path, value, why in _marked(spec, "spec")
@@ -72,6 +74,13 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
         if made.get(path, "" if made.get(path.rpartition(".")[0]) == "" else value) != value
     ]
     return [*fields, *documents, *_adoption_errors(made, spec)]
+
+
+def with_tunable_etcd(made: Mapping[str, str], spec: SealClusterSpec) -> Mapping[str, str]:
+    """Returns `made` as this release records it, if an earlier one has recorded this spec's settings of etcd together with `ETCD_TUNING`."""
+    if made.get(_ETCD) != _digest(_without_certificate_names(spec.kubeadm.cluster).get("etcd") or {}):
+        return made
+    return {**made, _ETCD: _digest(_fixed_in_etcd(spec.kubeadm.cluster))}
 
 
 def _adoption_errors(made: Mapping[str, str], spec: SealClusterSpec) -> Iterator[FieldError]:
@@ -123,9 +132,9 @@ def _documents(spec: SealClusterSpec) -> Iterator[_Field]:
     """Yields the parts of kubeadm documents that only `kubeadm init` uses. Early releases recorded etcd's settings with the whole document."""
     yield _Field("spec.kubeadm.init", _digest(spec.kubeadm.init), "restore the previous document")
     yield _Field(
-        "spec.kubeadm.cluster.etcd",
-        _digest(_without_certificate_names(spec.kubeadm.cluster).get("etcd") or {}),
-        "restore the previous settings",
+        _ETCD,
+        _digest(_fixed_in_etcd(spec.kubeadm.cluster)),
+        f"restore the previous settings; only the flags {', '.join(ETCD_TUNING)} may change",
     )
     flags = spec.kubeadm.api_server_flags
     yield _Field(
@@ -133,6 +142,21 @@ def _documents(spec: SealClusterSpec) -> Iterator[_Field]:
         _digest({name: flags[name] for name in _FIXED_FLAGS if name in flags}),
         f"restore the previous values of {', '.join(_FIXED_FLAGS)}; other flags may change",
     )
+
+
+def _fixed_in_etcd(cluster: Mapping[str, Any]) -> Any:
+    """Returns the settings of etcd in a ClusterConfiguration that may not change."""
+    etcd = _without_certificate_names(cluster).get("etcd") or {}
+    local = etcd.get("local") if isinstance(etcd, Mapping) else None
+    flags = local.get("extraArgs") if isinstance(local, Mapping) else None
+    kept: object
+    if isinstance(flags, Mapping):
+        kept = {name: value for name, value in flags.items() if name not in ETCD_TUNING}
+    elif isinstance(flags, list):
+        kept = [flag for flag in flags if not isinstance(flag, Mapping) or flag.get("name") not in ETCD_TUNING]
+    else:
+        return etcd
+    return {**etcd, "local": {**etcd["local"], "extraArgs": kept}} if kept else _without(etcd, ("local", "extraArgs"))
 
 
 def _without_certificate_names(document: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -24,6 +24,8 @@ _SECRETS = {"token", "bootstrapTokens", "certificateKey", "tlsBootstrapToken", "
 
 _CERTIFICATE_NAMES = {"certSANs", "serverCertSANs", "peerCertSANs"}
 
+_LOCAL_METRICS = {"http://127.0.0.1:2381", "http://localhost:2381", "http://0.0.0.0:2381", "http://[::]:2381"}
+
 _SET_ELSEWHERE: Mapping[str, Mapping[str, str]] = {
     "cluster": {
         "kubernetesVersion": "is the version of the root file system image",
@@ -61,6 +63,7 @@ def kubeadm_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         yield from _etcd_errors(document, path)
         yield from _patches_errors(document, path)
         yield from _value_errors(document, path)
+    yield from _metrics_errors(spec)
 
 
 def api_server_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
@@ -86,6 +89,21 @@ def _etcd_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]
     etcd = document.get("etcd")
     if isinstance(etcd, dict) and "external" in etcd:
         yield FieldError(f"{path}.etcd.external", "external etcd is not supported: remove it, each control-plane host runs an etcd member")
+
+
+def _metrics_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields an error for metrics addresses of etcd with which one member starts, and the cluster is harmed all the same."""
+    urls = spec.kubeadm.etcd_tuning.get("listen-metrics-urls")
+    if urls is None or spec.adopt:  # another tool may have given each member its own
+        return
+    field = "spec.kubeadm.cluster.etcd.local.extraArgs"
+    hosts = re.findall(r"://([\d.]+):", urls)
+    own = next((host for host in hosts if not host.startswith(("127.", "0."))), None)
+    if own and len(spec.control_plane()) > 1:
+        yield FieldError(field, f"listen-metrics-urls is for all control-plane hosts, and only one can have {own}: use http://0.0.0.0:2381")
+    elif spec.endpoint.address and _LOCAL_METRICS.isdisjoint(url.strip() for url in urls.split(",")):
+        why = "where hosts ask etcd which of them holds spec.endpoint.address"
+        yield FieldError(field, f"listen-metrics-urls must include http://127.0.0.1:2381 or http://0.0.0.0:2381, {why}")
 
 
 def _patches_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]:

@@ -60,6 +60,19 @@ class PatchEtcd(Op):
         return Inputs({"tag": word(self.tag), "node": self.node})
 
 
+@operation(script="op_raise_etcd_quota", repeatable=False, secrets={}, unit="")
+@dataclass(frozen=True, slots=True)
+class RaiseEtcdQuota(Op):
+    """Restart the control plane of this host with another quota of etcd. It writes nothing to etcd, which is full. Safe to repeat."""
+
+    quota: int
+    node: str
+    """Name of the host's Node."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({"quota": self.quota, "node": self.node})
+
+
 @operation(script="op_take_snapshot", repeatable=True, secrets={}, unit="")
 @dataclass(frozen=True, slots=True)
 class TakeSnapshot(Op):

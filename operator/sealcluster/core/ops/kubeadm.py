@@ -10,7 +10,7 @@ from sealcluster.core.ops.inputs import File, Inputs, Value, word, words
 DISCOVERY_FILE = "in/discovery"
 """Path of `KubeadmJoin.discovery` in the job's directory."""
 FILES_REFUSED = 65
-"""Exit code of `KubeadmConfigure` if the API server did not start with its new files."""
+"""Exit code of `KubeadmConfigure` if the API server did not start with its new files, or etcd with its new flags."""
 
 
 @operation(script="op_kubeadm_init", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
@@ -111,7 +111,7 @@ class KubeadmConfigure(Op):
     files: tuple[File, ...] = ()
     """The API server's files that the configuration names."""
     trial: bytes = field(default=b"", repr=False)
-    """The ClusterConfiguration alone, if there are such files. The cluster stores it only once this host's API server runs with it.
+    """The ClusterConfiguration alone, if there are such files or flags of etcd. The cluster stores it only once this host runs with it.
     Otherwise the former static pods come back, and the job ends with `FILES_REFUSED`."""
 
     def inputs(self) -> Inputs:

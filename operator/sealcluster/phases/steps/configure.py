@@ -13,13 +13,13 @@ from sealcluster.core.ops import FILES_REFUSED, Job, KubeadmConfigure
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_cluster, render_init
-from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs, patches
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, has_trial, node_inputs, patches
 
 
 async def configure(context: Context, view: ClusterView, host: HostView) -> None:
     """Run the job that brings the spec's settings to the host.
 
-    Raises TerminalError if its API server refuses the spec's files.
+    Raises TerminalError if its API server refuses the spec's files, or its etcd the spec's flags.
     """
     job = Job(SETTINGS_JOB, view.updates.settings_of(host), _operation(view, host), timeout=900)
     try:
@@ -27,14 +27,16 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
     except JobFailed as error:
         if error.exit_code != FILES_REFUSED:
             raise
+        part = "control plane" if view.spec.kubeadm.etcd_tuning else "API server"
+        texts = "the texts that spec.apiServer refers to, or of " if view.updates.api_server_files else ""
         raise TerminalError(
-            f"{host.name} has returned to its former settings, because its API server refused the new ones: {error.message}",
+            f"{host.name} has returned to its former settings, because its {part} refused the new ones: {error.message}",
             reason=Reason.SETTINGS_FAILED,
             host=host.name,
             step=SETTINGS_JOB,
             exit_code=error.exit_code,
             output=error.output,
-            remedy="correct or undo the change of the texts that spec.apiServer refers to, or of spec.kubeadm.cluster",
+            remedy=f"correct or undo the change of {texts}spec.kubeadm.cluster",
         ) from error
 
 
@@ -46,5 +48,5 @@ def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:
     cluster = cluster_inputs(view)
     node = node_inputs(view, host)
     files = api_server_files(view)
-    trial = render_cluster(cluster, node) if files else ""
+    trial = render_cluster(cluster, node) if has_trial(view, host) else ""
     return replace(op, config=render_init(cluster, node).encode(), files=files, trial=trial.encode())

@@ -110,6 +110,27 @@ def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: 
     )
 
 
+def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that CoreDNS can run on an unclaimed host. It ends if it has no name server to forward to, or if it would forward to itself."""
+    kubeadm = view.spec.kubeadm
+    has_own_file = "resolvConf" in kubeadm.kubelet
+    lacks_coredns = not {"addon", "addon/coredns"}.isdisjoint(map(str, kubeadm.init.get("skipPhases") or ()))
+    if host.claimed or facts.pod_nameservers is None or has_own_file or lacks_coredns:
+        return
+    addresses = map(ipaddress.ip_address, facts.pod_nameservers)
+    local = next((address for address in addresses if address.is_loopback or address.is_unspecified), None)
+    cause = f"names {local}, so CoreDNS would forward to itself" if local else "has no name server, so CoreDNS would not start"
+    yield Check(
+        host.name,
+        "pod-resolver",
+        ok=bool(facts.pod_nameservers) and local is None,
+        value=" ".join(facts.pod_nameservers),
+        level=WARNING if view.initialized else ERROR,  # a running cluster may have a CoreDNS that forwards elsewhere
+        message=f"the host's resolv.conf {cause}",
+        remedy="name only servers that pods can reach there, or put such a file on every host and set spec.kubeadm.kubelet.resolvConf to it",
+    )
+
+
 def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:
     """Return True if the host's default routes were observed, and none of them covers the Services."""
     if facts.default_routes is None:
@@ -285,6 +306,7 @@ NETWORK_CHECKS = (
     _check_free_ports,
     _check_node_address,
     _check_subnets,
+    _check_resolver_of_pods,
     _check_service_route,
     _check_control_plane_address,
     _check_connectivity,

@@ -54,6 +54,9 @@ def test_a_busy_port_names_its_holder():
         ({"routes": ("10.96.1.0/24",)}, "PreflightFailed"),
         ({"nameservers": ("100.100.2.136",)}, "PreflightFailed"),
         ({"nameservers": ("10.0.0.2", "10.96.0.10")}, "PreflightFailed"),
+        ({"pod_nameservers": ()}, "PreflightFailed"),
+        ({"pod_nameservers": ("127.0.0.1",)}, "PreflightFailed"),
+        ({"pod_nameservers": ("10.0.0.2", "::1")}, "PreflightFailed"),
     ],
 )
 def test_an_unfit_host_blocks_only_itself(worker, reason):
@@ -156,6 +159,17 @@ def newcomer(role, **seen):
     wanted = spec(2) if role == "control-plane" else spec(1, 1)
     here = running_view(1)
     return replace(here, spec=wanted, hosts={**here.hosts, str(wanted.hosts[1].name): host(wanted.hosts[1], **seen)})
+
+
+@pytest.mark.parametrize("kubeadm", [{"kubelet": {"resolvConf": "/etc/pods.conf"}}, {"init": {"skipPhases": ["addon/coredns"]}}])
+def test_the_resolver_of_a_host_does_not_matter_if_coredns_does_not_get_it(kubeadm):
+    here = cluster(pod_nameservers=("127.0.0.1",))
+    assert reasons(preflight(replace(here, spec=spec(1, 1, kubeadm=kubeadm)))) == set()
+
+
+def test_a_resolver_on_loopback_only_warns_in_a_running_cluster():
+    (found,) = [check for check in preflight(newcomer("worker", pod_nameservers=("127.0.0.1",))) if check.id == "pod-resolver"]
+    assert (found.ok, found.blocks) == (False, False)
 
 
 def test_a_resolver_inside_the_pod_network_of_a_running_cluster_only_warns():

@@ -1,9 +1,14 @@
-# Probes the pod network from the host itself, with bash's /dev/tcp and /dev/udp. Each function prints an outcome of core/network_facts.py.
+# Probes the pod network with bash's /dev/tcp and /dev/udp: from the host, and then from the network namespaces of its pods. The programs are the
+# host's, so nothing runs in a container. Each probe prints an outcome of core/network_facts.py.
+# Uses: pod_sandboxes
+
+# The network namespace in which probes start; empty for the host's own.
+netns=''
 
 # tcp_answers <address> <port> <pattern>: does the result of a connection match? The kernel repeats a lost SYN within the time limit.
 tcp_answers() {
 	# shellcheck disable=SC2016 # bash expands them, not this shell
-	LC_ALL=C timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$1" "$2" 2>&1 | grep -q -E "$3"
+	LC_ALL=C timeout 2 ${netns:+nsenter "--net=$netns"} bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$1" "$2" 2>&1 | grep -q -E "$3"
 }
 
 # udp_refused <address> <bytes>: does one datagram of this size bring back "port unreachable"? That proves that it has arrived.
@@ -45,17 +50,22 @@ probe_service() {
 	if tcp_answers "$1" 443 '^open$' || tcp_answers "$1" 443 '^open$'; then echo answered; else echo silent; fi
 }
 
-# probe_dns <address> <bytes of the query as decimal numbers>
-probe_dns() {
-	outcome=silent
+# ask_dns <address> <bytes of the query as decimal numbers>: prints 1 for an answer with an address, 0 for another one, and nothing without any.
+ask_dns() {
 	# awk sends the query as one datagram. bash's printf and the Rust coreutils would end one at each byte that is a line feed.
 	send='BEGIN { for (i = 1; i <= split(query, bytes); i++) printf "%c", bytes[i] + 0 }'
+	# shellcheck disable=SC2016 # bash expands them, not this shell
+	header=$(LC_ALL=C ${netns:+nsenter "--net=$netns"} bash -c \
+		'exec 3<>"/dev/udp/$0/53" && awk -v query="$1" "$2" >&3 && timeout 1.2 dd bs=512 count=1 <&3' "$1" "$2" "$send" 2>/dev/null | od -A n -t u1 -N 8)
+	# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
+	printf '%s\n' "$header" | awk 'NF == 8 { print ($4 % 16 == 0 && $7 + $8 > 0) }'
+}
+
+# probe_dns <address> <query>
+probe_dns() {
+	outcome=silent
 	for _ in 1 2 3; do
-		# shellcheck disable=SC2016 # bash expands them, not this shell
-		header=$(LC_ALL=C bash -c 'exec 3<>"/dev/udp/$0/53" && awk -v query="$1" "$2" >&3 && timeout 1.2 dd bs=512 count=1 <&3' \
-			"$1" "$2" "$send" 2>/dev/null | od -A n -t u1 -N 8)
-		# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
-		case $(printf '%s\n' "$header" | awk 'NF == 8 { print ($4 % 16 == 0 && $7 + $8 > 0) }') in
+		case $(ask_dns "$1" "$2") in
 		1) outcome=answered && break ;;
 		0) outcome=wrong ;;
 		esac
@@ -63,14 +73,39 @@ probe_dns() {
 	echo "$outcome"
 }
 
-# probe_network: reads lines "<pod|service|dns> <address> [query]", probes them side by side, and prints "<address> <outcome>" for each.
-probe_network() {
-	while read -r kind address query; do
-		case $kind in
-		pod) printf '%s %s\n' "$address" "$(probe_pod "$address")" & ;;
-		service) printf '%s %s\n' "$address" "$(probe_service "$address")" & ;;
-		dns) printf '%s %s\n' "$address" "$(probe_dns "$address" "$query")" & ;;
-		esac
+# probe_from_pods <kind> <address> <query>: does anything come back to one of $senders? The host has checked what the answer says.
+probe_from_pods() {
+	for netns in $senders; do
+		case $1 in
+		pod) tcp_answers "$2" 9 '^open$|Connection refused' ;;
+		service) tcp_answers "$2" 443 '^open$|Connection refused' ;;
+		dns) [ -n "$(ask_dns "$2" "$3")" ] ;;
+		esac && echo answered && return
 	done
+	echo silent
+}
+
+# probe_address <kind> <address> <query>. Pods try only what the host reaches, so their silence points to the way through the host.
+probe_address() {
+	case $1 in
+	pod) of_host=$(probe_pod "$2") ;;
+	service) of_host=$(probe_service "$2") ;;
+	dns) of_host=$(probe_dns "$2" "$3") ;;
+	esac
+	printf '%s %s\n' "$2" "$of_host"
+	[ "$of_host" != answered ] || [ -z "$senders" ] || printf 'from-pod %s %s\n' "$2" "$(probe_from_pods "$@")"
+}
+
+# probe_network: reads the line "avoid <namespace>...", then lines "<pod|service|dns> <address> [query]", and probes these side by side.
+# Prints "<address> <outcome>", "from-pod <address> <outcome>", "forwarding off" and "missing <program or file>".
+probe_network() {
+	read -r _ avoided
+	sandboxes=$(pod_sandboxes)
+	senders=$(printf '%s\n' "$sandboxes" | two_senders "$avoided")
+	while read -r kind address query; do
+		probe_address "$kind" "$address" "$query" &
+	done
+	if [ -n "$sandboxes" ] && [ "$(cat "$R/proc/sys/net/ipv4/ip_forward")" = 0 ]; then echo 'forwarding off'; fi
+	missing_for_new_pods | while read -r lacking; do printf 'missing %s\n' "$lacking"; done
 	wait
 }

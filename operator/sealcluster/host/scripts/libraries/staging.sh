@@ -10,6 +10,28 @@ image_in() {
 	sed -n 's/^ *image: //p' "$1" | head -n 1
 }
 
+# etcd_tuning <manifest>: prints the flags of etcd that may change in a running cluster.
+etcd_tuning() {
+	grep -E '^ *- --(quota-backend-bytes|heartbeat-interval|election-timeout|listen-metrics-urls)=' "$1" | sort
+}
+
+# with_quota <bytes> <manifest>: prints etcd's manifest with this quota.
+with_quota() {
+	sed -e '/^ *- --quota-backend-bytes=/d' -e "s/^\( *\)- etcd\$/&\n\1- --quota-backend-bytes=$1/" "$2"
+}
+
+# An upgrade keeps the quota that etcd runs with. That of a full etcd is raised before the cluster can store it.
+keep_running_quota() {
+	running_quota=$(sed -n 's/^ *- --quota-backend-bytes=//p' "$pod_manifests/etcd.yaml" | tail -n 1)
+	number "$running_quota" && ! grep -q -e "--quota-backend-bytes=$running_quota\$" in/staged/etcd.yaml || return 0
+	with_quota "$running_quota" in/staged/etcd.yaml >in/etcd.yaml && mv in/etcd.yaml in/staged/etcd.yaml
+}
+
+# The copy tells that nobody has edited etcd's manifest. So it is made however a change ends, also after a rollback.
+keep_etcd_manifest() {
+	cp -p "$pod_manifests/etcd.yaml" "$S/manifests/" && rm -f "$S/manifests/healthy/etcd.yaml" && flush_tree "$S/manifests"
+}
+
 # stage_static_pods [version]: lets $kubeadm write the manifests from the cluster's stored configuration, for this version or the stored one.
 stage_static_pods() {
 	cluster get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >in/stored || return 1
@@ -31,10 +53,16 @@ stage_from() {
 	# shellcheck disable=SC2016 # the inner shell expands them
 	unshare --mount sh -c 'mount --bind in/staged "$1" && "$0" init phase control-plane all --config in/staged.yaml &&
 		"$0" init phase etcd local --config in/staged.yaml' "$kubeadm" "$pod_manifests" >/dev/null || return 1
+	[ -z "${2-}" ] || keep_running_quota || return 1
 	# Like kubeadm, never go back to an older etcd. And etcd reads its first members only at its first start, so they are no reason to restart it.
 	running=$(image_in "$pod_manifests/etcd.yaml") && staged=$(image_in in/staged/etcd.yaml) || return 1
-	if [ "$(printf '%s\n' "${running##*:}" "${staged##*:}" | sort -V | tail -n 1)" != "${staged##*:}" ] ||
-		[ "$(grep -v -e --initial-cluster "$pod_manifests/etcd.yaml")" = "$(grep -v -e --initial-cluster in/staged/etcd.yaml)" ]; then
+	if [ "$(printf '%s\n' "${running##*:}" "${staged##*:}" | sort -V | tail -n 1)" != "${staged##*:}" ]; then
+		if [ "$(etcd_tuning "$pod_manifests/etcd.yaml")" = "$(etcd_tuning in/staged/etcd.yaml)" ]; then
+			rm in/staged/etcd.yaml
+		else
+			sed -i "s#image: $staged\$#image: $running#" in/staged/etcd.yaml
+		fi
+	elif [ "$(grep -v -e --initial-cluster "$pod_manifests/etcd.yaml")" = "$(grep -v -e --initial-cluster in/staged/etcd.yaml)" ]; then
 		rm in/staged/etcd.yaml
 	fi
 }

@@ -7,14 +7,18 @@ without_kube_proxy() {
 	grep -q -E '^ *- addon(/kube-proxy)?$' in/config || grep -A 1 '^proxy:' in/config | grep -q 'disabled: true' || lacks daemonset kube-proxy
 }
 
-# Starts this host's static pods with the new files before the cluster stores anything. So no host that joins or is upgraded gets a refused one.
+# Starts this host's static pods with the new files and flags before the cluster stores anything. So no host that joins or is upgraded gets refused ones.
 # A configuration that cannot be staged is left to kubeadm, which says what is wrong.
 try_api_files() {
 	stage_from in/trial || return 0
-	replace_static_pods && return
+	is_staged etcd && tried=etcd || tried=''
+	replace_static_pods
+	replaced=$?
+	[ -z "$tried" ] || keep_etcd_manifest
+	[ "$replaced" != 0 ] || return 0
 	await_restart
 	remove_unused_api_files
-	[ "${crashed:-kube-apiserver}" = kube-apiserver ] || exit 1
+	[ "${crashed:-kube-apiserver}" = kube-apiserver ] || [ "$crashed" = "$tried" ] || exit 1
 	exit 65
 }
 
@@ -27,9 +31,19 @@ undo_interrupted_trial() {
 	systemctl restart kubelet.service # without an API server, the running one would not remove the refused pod
 }
 
+# The same for etcd. One of another version stays: its data may not fit the former one any more.
+undo_interrupted_etcd_trial() {
+	working=$S/manifests/etcd.yaml present=$pod_manifests/etcd.yaml
+	[ -e "$S/restarting" ] && [ -e "$working" ] && [ -e "$present" ] || return 0
+	[ "$(image_in "$working")" = "$(image_in "$present")" ] && [ "$(etcd_tuning "$working")" != "$(etcd_tuning "$present")" ] || return 0
+	put_manifest "$working" etcd || fail "changing settings: restoring etcd's manifest failed: $(disk_usage "$R/etc")"
+	systemctl restart kubelet.service
+}
+
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
+undo_interrupted_etcd_trial
 put_all "$R" || fail "changing settings: writing the API server's files failed: $(disk_usage "$R/etc")"
 undo_interrupted_trial
 await_restart

@@ -6,6 +6,5 @@ image=$(image_in "$pod_manifests/etcd.yaml") && [ -n "$image" ] || fail "updatin
 pull_again "${image%:*}:$tag" || fail "updating etcd: pulling ${image%:*}:$tag failed"
 mkdir in/staged && sed "s#image: $image\$#image: ${image%:*}:$tag#" "$pod_manifests/etcd.yaml" >in/staged/etcd.yaml ||
 	fail "updating etcd: the disk may be full: $(disk_usage "$S")"
-# The copy tells that nobody has edited the manifest. It is made however the job ends, also after a rollback.
-trap 'cp -p "$pod_manifests/etcd.yaml" "$S/manifests/" && rm -f "$S/manifests/healthy/etcd.yaml" && flush_tree "$S/manifests"' EXIT
+trap keep_etcd_manifest EXIT
 replace_static_pods || exit

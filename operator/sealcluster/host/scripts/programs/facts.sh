@@ -340,6 +340,8 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	ip -6 route show table all 2>/dev/null | head -n 5000
 	section swap
 	sed -n 's/^SwapTotal: *\([0-9]*\).*/\1/p' "$R/proc/meminfo"
+	section pod-resolv
+	cat "$R/run/systemd/resolve/resolv.conf" 2>/dev/null || cat "$R/etc/resolv.conf" 2>/dev/null
 	section name-sources
 	sed -n 's/#.*//; s/^ *hosts: *//p' "$R/etc/nsswitch.conf" 2>/dev/null
 	section noexec

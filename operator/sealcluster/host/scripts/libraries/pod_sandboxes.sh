@@ -1,0 +1,69 @@
+# Finds the network namespaces of the host's pods, and what the host lacks to make another. It reads files: each call of crictl costs more.
+
+# pod_sandboxes: prints "<namespace in Kubernetes> <path of the network namespace>" for each running pod that has a network of its own.
+# containerd keeps the OCI configuration of a sandbox only while that runs. Pods in virtual machines have no init.pid.
+pod_sandboxes() {
+	set --
+	for task in "$R"/run/containerd/io.containerd.runtime.v2.task/k8s.io/*; do
+		[ ! -e "$task/init.pid" ] || set -- "$@" "$task/config.json"
+	done
+	[ $# -gt 0 ] || return 0
+	# grep goes on if a pod has just ended, which awk would not.
+	grep -h -s -F '"io.kubernetes.cri.container-type":"sandbox"' "$@" | awk '
+		function value(pattern,   words, count) {
+			if (!match($0, pattern)) return ""
+			count = split(substr($0, RSTART, RLENGTH), words, "\"")
+			return words[count - 1]
+		}
+		{ space = value("\"io.kubernetes.cri.sandbox-namespace\":\"[a-z0-9-]+\""); path = value("\"type\":\"network\",\"path\":\"/[A-Za-z0-9/._-]+\"") }
+		space != "" && path != "" { print space, path }'
+}
+
+# two_senders <avoided namespaces>: reads those lines, and prints the network namespaces for two attempts: of two pods, or twice of the only one.
+# A pod with more interfaces than lo and one other, such as a VPN, may send its packets anywhere.
+two_senders() {
+	first=''
+	while read -r space path; do
+		case " $1 " in *" $space "*) continue ;; esac
+		[ -n "$path" ] && [ "$(nsenter "--net=$path" ip -o link show up 2>/dev/null | wc -l)" = 2 ] || continue
+		[ -z "$first" ] || {
+			printf '%s %s\n' "$first" "$path"
+			return
+		}
+		first=$path
+	done
+	[ -z "$first" ] || printf '%s %s\n' "$first" "$first"
+}
+
+# cni_programs <configuration>: prints the programs that it runs. Other objects than plugins have a "type" too, such as Calico's "policy".
+cni_programs() {
+	case $1 in *.conflist) top=2 ;; *) top=1 ;; esac
+	tr -d ' \t\r\n' <"$1" | grep -o -E '("ipam":|"delegate":)?\{|\}|"type":"[A-Za-z0-9._-]+"' | awk -F '"' -v top="$top" '
+		/[{]$/ { role[++depth] = $2; next }
+		/^[}]/ { depth--; next }
+		depth == top || (depth == top + 1 && role[depth] != "") { print $4; named[depth == top ? $4 : role[depth]] = 1 }
+		END {
+			if (named["flannel"] && !named["delegate"]) print "bridge"
+			if (named["flannel"] && !named["ipam"]) print "host-local"
+		}'
+}
+
+# missing_for_new_pods: prints the programs and files that containerd's CNI configuration, the first by name, needs and does not find.
+# A host without a configuration has a Node that is not Ready.
+missing_for_new_pods() {
+	settings=$(grep -r -h -s -v '^[[:space:]]*#' "$R/etc/containerd" --include '*.toml' | tr -d ' \t\n' | tr "'" '"')
+	networks=$(printf '%s\n' "$settings" | sed -n 's/.*conf_dir="\(\/[^"]*\)".*/\1/p')
+	configuration=$(printf '%s\n' "$R${networks:-/etc/cni/net.d}"/* | grep -E '\.(conf|conflist|json)$' | LC_ALL=C sort | head -n 1)
+	[ -r "$configuration" ] || return 0
+	directories=$(printf '%s\n' "$settings" | grep -o -E 'bin_dir="[^"]*"|bin_dirs=\[[^]]*' | grep -o '/[^"]*')
+	programs=$(cni_programs "$configuration")
+	case $settings in *use_internal_loopback=true*) ;; *) programs="$programs loopback" ;; esac
+	for program in $programs; do
+		[ "$program" != flannel ] || [ -s "$R/run/flannel/subnet.env" ] || grep -q subnetFile "$configuration" || echo /run/flannel/subnet.env
+		# Distributions build containerd with other defaults, and not every file in its directory is in use. So any of these counts.
+		for directory in /opt/cni/bin $directories /usr/lib/cni /usr/libexec/cni; do
+			[ -x "$R$directory/$program" ] && [ -s "$R$directory/$program" ] && continue 2
+		done
+		printf '%s\n' "$program"
+	done
+}

@@ -1,0 +1,50 @@
+"""Compare the quota that the spec gives etcd with the databases of its members."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.facts import DEFAULT_QUOTA, EtcdDatabase
+from sealcluster.core.host_view import HostView
+from sealcluster.core.plan import Problem
+from sealcluster.core.quorum import etcd_state
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.drift_repair import edited_manifests
+from sealcluster.rules.etcd.health import FULL, MIB, answers, in_quorum
+
+
+def wanted_quota(view: ClusterView) -> int | None:
+    """Return the spec's quota in bytes. None if it is switched off, or if it is no plain number: etcd itself then judges it."""
+    text = view.spec.kubeadm.etcd_tuning.get("quota-backend-bytes", "0")
+    if not re.fullmatch(r"0|[1-9][0-9]{0,17}", text):
+        return None
+    return int(text) or DEFAULT_QUOTA
+
+
+def quota_with_room(view: ClusterView, host: HostView, database: EtcdDatabase) -> int | None:
+    """Return the spec's quota if this full member would have room with it, and may restart for it; otherwise None."""
+    quota = wanted_quota(view)
+    if quota is None or database.size >= FULL * quota:
+        return None
+    if len(in_quorum(view)) < len(etcd_state(view).voters):  # to the gate, all members of a full etcd look as if they were down
+        return None
+    if host.foreign or host.name not in view.updates.unconfigured or "etcd.yaml" in edited_manifests(view, host):
+        return None
+    return quota
+
+
+def quota_too_low(view: ClusterView, phase: str) -> Iterator[Problem]:
+    """Yield a problem if new settings would lower the quota so far that a member is full. It would start, and then stop all writes."""
+    quota = wanted_quota(view)
+    if quota is None:
+        return
+    for name, etcd in answers(view).items():
+        database = etcd.database
+        is_lowered = name in view.updates.unconfigured and (quota < database.quota or not database.quota)
+        if is_lowered and database.size >= FULL * quota:
+            text = f"the database of etcd on {name} would take {FULL:.0%} or more of a quota of {quota} bytes ({quota // MIB} MiB)"
+            remedy = "set a higher quota-backend-bytes in spec.kubeadm.cluster.etcd.local.extraArgs"
+            yield Problem(Reason.INVALID_SPEC, text, phase=phase, remedy=remedy, cluster=True)
+            return

@@ -1,0 +1,70 @@
+"""Which manifest of etcd a host stages when its flags change, and what it does after a power cut during their trial."""
+
+import subprocess
+
+import pytest
+
+from sealcluster.core.ops import KubeadmConfigure
+from sealcluster.host.scripts import STRICT, load
+from sshkit.ops import ROOT, do
+
+MANIFESTS = "/etc/kubernetes/manifests"
+API_SERVER = "    kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint: 192.0.2.11:6443\n"
+
+
+def etcd(tag, *flags):
+    return "".join(f"    - {word}\n" for word in ("etcd", *flags)) + f"    image: registry.k8s.io/etcd:{tag}\n"
+
+
+def staged(root, running, written, version):
+    """Returns the manifest that is staged if kubeadm writes this one; None if etcd stays as it is."""
+    manifests = root / MANIFESTS[1:]
+    manifests.mkdir(parents=True)
+    (root / "in").mkdir()
+    (manifests / "kube-apiserver.yaml").write_text(API_SERVER)
+    (manifests / "etcd.yaml").write_text(running)
+    (root / "written").write_text(written)
+    (root / "config").write_text("apiVersion: kubeadm.k8s.io/v1beta4\n")
+    (root / "kubeadm").write_text(f"#!/bin/sh\ncp {root}/written {manifests}/etcd.yaml\n")
+    (root / "kubeadm").chmod(0o755)
+    libraries = "\n".join(map(load, ("base", "static_pods", "staging")))
+    script = f"{STRICT}R={root} kubeadm={root}/kubeadm node=m1 patches=''\n{libraries}\nstage_from config {version}"
+    subprocess.run(["sh", "-c", script], cwd=root, check=True)
+    file = root / "in/staged/etcd.yaml"
+    return file.read_text() if file.exists() else None
+
+
+SMALL, LARGE = "--quota-backend-bytes=1000", "--quota-backend-bytes=9000"
+
+
+@pytest.mark.lab
+@pytest.mark.parametrize(
+    ("running", "written", "version", "expected"),
+    [
+        (etcd("3.5.21", LARGE), etcd("3.5.21", SMALL), "", etcd("3.5.21", SMALL)),
+        (etcd("3.5.27"), etcd("3.5.21", LARGE), "", etcd("3.5.27", LARGE)),
+        (etcd("3.5.27", LARGE), etcd("3.5.21", LARGE, "--other"), "", None),
+        (etcd("3.5.27", LARGE), etcd("3.6.5", SMALL), "v1.34.3", etcd("3.6.5", LARGE)),
+    ],
+    ids=["another quota", "a newer etcd keeps its version", "and is not restarted for less", "an upgrade keeps the quota"],
+)
+def test_the_staged_manifest(tmp_path, running, written, version, expected):
+    assert staged(tmp_path, running, written, version) == expected
+
+
+@pytest.mark.parametrize(("tag", "is_undone"), [("3.5.21", True), ("3.6.5", False)])
+async def test_flags_of_an_interrupted_trial_are_taken_back_but_not_a_version(m1, tag, is_undone):
+    former, tried = etcd("3.5.21"), etcd(tag, "--heartbeat-interval=500")
+    files = {
+        "/var/lib/sealcluster/restarting": "",
+        "/var/lib/sealcluster/manifests/etcd.yaml": former,
+        f"{MANIFESTS}/etcd.yaml": tried,
+        f"{ROOT}/bin/kubeadm": "#!/bin/sh\nexit 9\n",
+    }
+    for path, text in files.items():
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text(text)
+        m1.file(path).chmod(0o755)
+    m1.box.tool("kubectl", "#!/bin/sh\n")
+    assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: ClusterConfiguration"))).rc == 9
+    assert m1.file(f"{MANIFESTS}/etcd.yaml").read_text() == (former if is_undone else tried)

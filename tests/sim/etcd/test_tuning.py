@@ -1,0 +1,124 @@
+"""etcd's quota, timeouts and metrics address change member by member, and a value with which it does not start is taken back."""
+
+import asyncio
+
+from sealcluster.api.conditions import ConditionType as C
+from sealcluster.api.conditions import Reason
+from sealcluster.api.status import ConditionStatus
+from sealcluster.core.journal_steps import ETCD_QUOTA_JOB, SETTINGS_JOB
+from sim.etcd.common import MINUTE, restore, snapshot, stalled
+from sim.simulate import cluster, job_runs, simulate
+from sim.updates.common import Watch, images, push
+from simulator.model import etcd_tuning
+from simulator.model.etcd import MIB
+
+THREE = ("m1", "m2", "m3")
+LARGE = {"quota-backend-bytes": str(8192 * MIB)}
+REFUSED = {"heartbeat-interval": "500"}
+
+
+def tuned(flags, hosts=THREE, **more):
+    etcd = {"local": {"extraArgs": [{"name": name, "value": value} for name, value in flags.items()]}}
+    return cluster(*hosts, kubeadm={"cluster": {"etcd": etcd}}, **more)
+
+
+def have(sim, flags, hosts=THREE):
+    return all(etcd_tuning.of(sim.machine(name)) == flags for name in hosts)
+
+
+def test_flags_are_set_and_removed_member_by_member():
+    async def scenario(sim):
+        await sim.settled()
+        flags = {**LARGE, **REFUSED, "election-timeout": "5000", "listen-metrics-urls": "http://0.0.0.0:2381"}
+        watch = Watch(sim)
+        await sim.apply(tuned(flags))
+        assert have(sim, flags)
+        await sim.apply(cluster(*THREE))
+        watch.stop()
+        assert have(sim, {})
+        assert (watch.most, watch.silent) == (1, 0)
+        await sim.assert_new_operator_is_idle()
+
+    simulate(cluster(*THREE), scenario)
+
+
+def test_a_refused_value_is_tried_once_and_a_new_host_does_not_get_it():
+    async def scenario(sim):
+        await sim.settled()
+        sim.work()
+        sim.submit(tuned(REFUSED))
+        message = await stalled(sim, "m1 has returned to its former settings")
+        assert "etcd keeps crashing (exit code 1): --election-timeout[1000ms] should be at least" in message
+        await asyncio.sleep(20 * MINUTE)
+        assert {name: steps.count(SETTINGS_JOB) for name, steps in sim.work().items() if SETTINGS_JOB in steps} == {"m1": 1}
+        assert sim.last.conditions[C.AVAILABLE].status is ConditionStatus.TRUE
+        sim.submit(tuned(REFUSED, (*THREE, "m4")))
+        await sim.until(lambda report: "m4" in sim.voters() and not report.running)
+        assert have(sim, {}, (*THREE, "m4"))
+        await sim.apply(tuned(LARGE, (*THREE, "m4")))
+        assert have(sim, LARGE, (*THREE, "m4"))
+
+    simulate(cluster(*THREE), scenario)
+
+
+def test_a_lone_host_that_loses_power_with_a_refused_value_comes_back():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(tuned(REFUSED, ["m1"]))
+        await job_runs(sim, "m1", SETTINGS_JOB)
+        assert have(sim, REFUSED, ["m1"])
+        sim.model.power_off(sim.machine("m1"))
+        await asyncio.sleep(MINUTE)
+        sim.model.power_on(sim.machine("m1"))
+        await stalled(sim, "has returned to its former settings")
+        await sim.apply(cluster("m1"))
+        assert have(sim, {}, ["m1"])
+
+    simulate(cluster("m1"), scenario)
+
+
+def test_a_full_etcd_gets_a_higher_quota_which_outlasts_an_upgrade_in_the_same_edit_and_a_restore():
+    async def scenario(sim):
+        push(sim, "v1.35.2")
+        await sim.settled()
+        sim.kube.etcd.alarm = True
+        await stalled(sim, "Or raise quota-backend-bytes")
+        sim.work()
+        watch = Watch(sim)
+        await sim.apply(tuned(LARGE, images=images("v1.35.2")))
+        watch.stop()
+        assert [steps.count(ETCD_QUOTA_JOB) for steps in sim.work().values()] == [1, 1, 1]
+        assert (sim.kube.etcd.alarm, have(sim, LARGE), watch.silent) == (False, True, 0)
+        await restore(sim, await snapshot(sim))
+        await sim.settled()
+        assert have(sim, LARGE)
+
+    simulate(cluster(*THREE, images=images()), scenario)
+
+
+def test_no_member_restarts_while_another_is_off():
+    async def scenario(sim):
+        await sim.settled()
+        sim.model.power_off(sim.machine("m3"))
+        sim.kube.etcd.alarm = True
+        await sim.until(lambda report: report.view.hosts["m3"].facts is None)
+        sim.submit(tuned(LARGE))
+        await asyncio.sleep(10 * MINUTE)
+        assert have(sim, {})
+        sim.model.power_on(sim.machine("m3"))
+        await sim.settled()
+        assert have(sim, LARGE)
+
+    simulate(cluster(*THREE), scenario)
+
+
+def test_a_quota_that_the_database_does_not_fit_is_refused():
+    async def scenario(sim):
+        await sim.settled()
+        sim.kube.etcd.write(3000 * MIB)
+        await sim.until(lambda report: report.view.hosts["m1"].facts.etcd.database.size > 3000 * MIB)
+        sim.submit(cluster("m1"))
+        await stalled(sim, "the database of etcd on m1 would take 90% or more of a quota of 2147483648 bytes")
+        assert (sim.last.conditions[C.STALLED].reason, have(sim, LARGE, ["m1"])) == (Reason.INVALID_SPEC, True)
+
+    simulate(tuned(LARGE, ["m1"]), scenario)
