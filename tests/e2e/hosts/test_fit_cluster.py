@@ -18,7 +18,6 @@ pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800), pyt
 IMAGES = (f"kubernetes:{KUBERNETES}", FLANNEL, "hello:v1")
 CONTROL_PLANE, WORKER = ["m1", "m2", "m3"], "m4"
 MIB = 1 << 20
-WORKS = "pod traffic, Services and DNS work on 4 hosts"
 
 
 def with_etcd(here, quota, **flags):
@@ -109,7 +108,7 @@ def dropping_forwarded_packets(machines):
 
 
 def test_pods_on_a_worker_that_forwards_nothing_and_lacks_its_cni_programs(here, limit):
-    assert here.condition("NetworkHealthy")["message"] == WORKS
+    assert here.condition("NetworkHealthy")["message"] == f"pod traffic, Services and DNS work on {len(CONTROL_PLANE) + 1} hosts"
     machine = here.site.lab.machines[WORKER]
     with no_forwarding(machine), no_cni_programs(machine):
         assert_named(here, limit, "m4 forwards no packets of pods: set net.ipv4.ip_forward=1 there", "new pods cannot start on m4: ")
@@ -160,7 +159,7 @@ def test_etcd_that_is_full_takes_writes_again_with_a_higher_quota(here):
     here.told("Stalled", is_beyond_repair, 420)
     here.apply(with_etcd(here, 128 * MIB))
     here.ready()
-    assert quotas(here) == [128 * MIB] * 3
+    assert quotas(here) == [128 * MIB] * len(CONTROL_PLANE)
     assert ("done", "etcd-quota") in journal(here.site.lab.machines["m1"])
     cluster.kubectl("create", "configmap", "written-again")
 
@@ -181,4 +180,4 @@ def test_etcd_refuses_a_value_that_is_taken_back_and_then_is_tuned_without_a_fai
         ready_without_alarm(here)
     print(f"{time.monotonic() - began:.0f} s, {client.writes} writes, {client.retries} retries, slowest {client.longest:.1f} s")  # noqa: T201
     assert (client.failures, client.writes > 50) == ([], True)
-    assert quotas(here, lambda machine: machine.address) == [quota] * 3
+    assert quotas(here, lambda machine: machine.address) == [quota] * len(CONTROL_PLANE)
