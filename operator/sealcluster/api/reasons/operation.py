@@ -146,7 +146,8 @@ OPERATION: Mapping[Reason, Entry] = {
         "The database of etcd has reached its quota, so the cluster can only be read, and objects deleted. SealCluster compacts and "
         "defragments it. It is Stalled only if that leaves too little room.",
         "Delete objects that you do not need. SealCluster then makes room and clears the alarm; without the operator, run "
-        "`sealcluster retry` a minute later. No member has to be replaced, and no snapshot restored.",
+        "`sealcluster retry` a minute later. Or raise quota-backend-bytes in spec.kubeadm.cluster.etcd.local.extraArgs. "
+        "No member has to be replaced, and no snapshot restored.",
     ),
     Reason.ETCD_CORRUPT: for_cluster(
         C.ETCD_HEALTHY,
@@ -213,7 +214,9 @@ OPERATION: Mapping[Reason, Entry] = {
         worded(
             "Read the last lines {}, and correct or undo the change.{}",
             IN_LAST_FAILURE,
-            retried(" SealCluster retries, unless an API server, etcd or a kubelet has refused to start with them. That host has its former ones again."),
+            retried(
+                " SealCluster retries, unless an API server, etcd or a kubelet has refused to start with them. That host has its former ones again."
+            ),
         ),
     ),
     Reason.TASK_FAILED: for_host(

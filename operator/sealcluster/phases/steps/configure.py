@@ -14,14 +14,14 @@ from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, Job, KubeadmCon
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_cluster, render_init
-from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs, patches
+from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, has_trial, node_inputs, patches
 from sealcluster.rules.kubelet_settings import kubelet_patches, own_field, states_to_delete
 
 
 async def configure(context: Context, view: ClusterView, host: HostView) -> None:
     """Run the job that brings the spec's settings to the host.
 
-    Raises TerminalError if its API server refuses the spec's files, or its kubelet the settings.
+    Raises TerminalError if its API server refuses the spec's files, its etcd the flags, or its kubelet the settings.
     """
     job = Job(SETTINGS_JOB, view.updates.settings_of(host), _operation(view, host), timeout=900)
     try:
@@ -31,14 +31,16 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
             raise _refusal_of_kubelet(host, error) from error
         if error.exit_code != FILES_REFUSED:
             raise
+        part = "control plane" if view.spec.kubeadm.etcd_tuning else "API server"
+        texts = "the texts that spec.apiServer refers to, or of " if view.updates.api_server_files else ""
         raise TerminalError(
-            f"{host.name} has returned to its former settings, because its API server refused the new ones: {error.message}",
+            f"{host.name} has returned to its former settings, because its {part} refused the new ones: {error.message}",
             reason=Reason.SETTINGS_FAILED,
             host=host.name,
             step=SETTINGS_JOB,
             exit_code=error.exit_code,
             output=error.output,
-            remedy=worded("correct or undo the change of the texts that spec.apiServer refers to, or of {}", KUBEADM_CLUSTER),
+            remedy=worded("correct or undo the change of {}{}", texts, KUBEADM_CLUSTER),
         ) from error
 
 
@@ -66,5 +68,5 @@ def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:
     cluster = cluster_inputs(view)
     node = node_inputs(view, host)
     files = api_server_files(view)
-    trial = render_cluster(cluster, node) if files else ""
+    trial = render_cluster(cluster, node) if has_trial(view, host) else ""
     return replace(op, config=render_init(cluster, node).encode(), files=files, trial=trial.encode())
