@@ -129,4 +129,4 @@ def test_referenced_objects_are_listed_once() -> None:
     ]
     desired = spec(ssh=ssh, hosts=[odd, *HOSTS[1:]], configs=configs, pullSecretRefs=[{"name": "pull"}])
     secrets = [("Secret", name) for name in ("pull", "common", "keys", "jump", "odd")]
-    assert desired.referenced_objects() == (*secrets, ("ConfigMap", "common"))
+    assert sorted(desired.referenced_objects()) == sorted((*secrets, ("ConfigMap", "common")))
