@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import NoReturn
 
 import typer
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
-from sealcluster.api.conditions import ConditionType
-from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
@@ -18,8 +17,7 @@ from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, RegistryOptions, WaitOptions
-from sealcluster.cli.output.report_changes import last_output
-from sealcluster.cli.session import annotated, converge, desired_of, immutable_changes, refuse_ineffective
+from sealcluster.cli.session import annotated, converge, desired_of, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
 from sealcluster.cli.state.records import Records, to_manifest
@@ -28,24 +26,20 @@ from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX
 from sealcluster.core.errors import TransientError, invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.requests import unused_value
-from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
-from sealcluster.engine.lost_records import former_cluster
+from sealcluster.engine.command_end import AFTER_STOP, how_to_clean, why_stopped
 from sealcluster.engine.state_store import created_from
 from sealcluster.rules.etcd.snapshots import without_snapshot
+from sealcluster.rules.handover import requests_for_operator
 from sealcluster.rules.host_removal import what_is_left
 from sealcluster.rules.self_management import operator_entry
 from sealcluster.status.builder import History
-from sealcluster.status.display import Audience
 from sealcluster.status.preflight_report import all_checks, dumps
 
 STATUS_INTERVAL = 1.0
 """Minimum seconds between two records of the status while a command works. `sealcluster ui` shows them."""
 PREFLIGHT_INTERVAL = 10.0
 """The same for the preflight report, which is made of thousands of checks in a large cluster."""
-LAST_LINES = 20
-"""Lines of a failed step's output with which a command ends."""
-_AFTER_STOP = Audience(ManagedBy.COMMAND_LINE, resume="the command again")
 
 
 def apply_request(
@@ -67,6 +61,9 @@ def apply_request(
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
         check_request(context, records, before, request, wait)
+        listed = request.hosts if command != "retry" else ()
+        if listed:
+            previewed(context, records, request, listed, quiet=True)
         cluster = _store(context, records, before, request)
         if acknowledged:
             cluster = _with_acknowledged_data(context, records, cluster, acknowledged)
@@ -75,11 +72,20 @@ def apply_request(
         if command not in ("run", "retry"):  # a manifest has declared all of it
             records.settle()
         stored()
-        report = _reconcile(context, records, cluster, wait, output)
-    _end(context, command, records, report, wait)
+        report = _reconcile(context, records, cluster, wait, output, listed)
+    _end(context, command, records, report, wait, {})
 
 
-def _end(context: Context, command: str, records: Records, report: Report, wait: WaitOptions) -> NoReturn:
+def previewed(context: Context, records: Records, request: Request, listed: Sequence[str], *, quiet: bool = False) -> Request:
+    """Returns the request with what is newer in a cluster that was taken back. Raises TerminalError if that removes a `listed` host."""
+    if not handover.is_taken_back(records.directory) or records.applied_if_readable() is None:
+        return request
+    from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
+
+    return transfer.preview(context, records, request, listed, quiet=quiet)
+
+
+def _end(context: Context, command: str, records: Records, report: Report, wait: WaitOptions, asked: Mapping[str, str]) -> NoReturn:
     """Hands the cluster over if it is to manage itself and its operator works, then exits with a code that tells the result."""
     if command == "run" and report.ready:
         print_message("before you use the cluster in production, follow the checklist in docs/production.md")
@@ -87,13 +93,16 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
         raise typer.Exit(0 if report.ready else errors.BLOCKED)
     from sealcluster.cli.self_managed import access, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
-    if not transfer.may_hand_over(context, records, report):
+    if not transfer.may_hand_over(context, records, report, wait.timeout_seconds):
         raise typer.Exit(errors.BLOCKED)
     with cluster_lock.hold(records.directory, command):
         if context.environment.run(records.management.load_state())[0] != report.view.state:
             raise TransientError(f"handing over {records.name}: another command has just changed it", remedy="run the same command again")
         transfer.hand_over(context, records)
-    raise typer.Exit(access.remote_operator(context, records).follow({}, wait.timeout_seconds, Format.TEXT))
+    operator = access.remote_operator(context, records)
+    if asked and not report.ready:
+        operator.annotate(asked, wait)
+    raise typer.Exit(operator.follow({}, wait.timeout_seconds, Format.TEXT))
 
 
 def check_request(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> None:
@@ -130,7 +139,7 @@ def converge_annotated(
         if without:
             records.store_applied(cluster)
         report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
-    _end(context, command, records, report, wait)
+    _end(context, command, records, report, wait, requests_for_operator(annotations))
 
 
 def delete_cluster(context: Context, request: Request, wait: WaitOptions, annotations: Mapping[str, str] | None = None) -> None:
@@ -150,19 +159,7 @@ def delete_cluster(context: Context, request: Request, wait: WaitOptions, annota
         context.environment.run(records.management.purge())
         records.remove()
     hosts = what_is_left(report.view, state.inventory if state else {})
-    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed", _how_to_clean(report.view))
-
-
-def _how_to_clean(view: ClusterView) -> str:
-    """Returns what to do about hosts that the deleted records did not cover; empty if there are none."""
-    host = next((h for h in view.control_plane if h.claimed), None)
-    return "" if host is None else f"if the records of that cluster are lost, get them back, then delete it: {_recover_command(view, host)}"
-
-
-def _recover_command(view: ClusterView, host: HostView) -> str:
-    name = "" if view.name == "default" else f" --name {view.name}"
-    port = f":{host.spec.port}" if host.spec is not None and host.spec.port else ""
-    return f"sealcluster recover --from-host {host.address}{port}{name}"
+    print_message(f"{cluster.name} is deleted: {hosts}, its records are removed", how_to_clean(report.view))
 
 
 def generation(cluster: SealCluster | None) -> int:
@@ -257,13 +254,16 @@ def _settings(records: Records, request: Request) -> Settings:
     return settings_for(records, request.registries, afresh=bool(request.draft and request.draft.afresh))
 
 
-def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, output: Format) -> Report:
-    """Runs the engine to its end, stores the status and reports the result."""
+def _reconcile(
+    context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, output: Format, listed: Sequence[str] = ()
+) -> Report:
+    """Runs the engine to its end, stores the status and reports the result. `listed`: hosts that the request wants to stay."""
     from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     history = History(records.status())
     try:
-        report, cluster = transfer.with_newest(context, records, cluster, lambda new: _run_engine(context, records, new, wait, history))
+        run = partial(_run_engine, context, records, wait=wait, history=history)
+        report, cluster = transfer.with_newest(context, records, cluster, run, wait.timeout_seconds, listed)
         if not report.ready and wants_packages(report.view):  # the answer holds for this command only
             allowed = cluster.model_copy(update={"spec": cluster.spec.model_copy(update={"install_packages": True})})
             report = _run_engine(context, records, allowed, wait, history)
@@ -276,7 +276,7 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
     if output is not Format.TEXT:
         emit(to_manifest(cluster, status), output)
     for problem in report.housekeeping_problems if report.ready or report.assessment.paused else ():
-        print_message(f"warning: {problem.message}", _AFTER_STOP.remedy(problem.reason, problem.remedy))
+        print_message(f"warning: {problem.message}", AFTER_STOP.remedy(problem.reason, problem.remedy))
     if report.ready and (names := without_snapshot(report.view)):
         print_message(
             f"warning: {', '.join(names)} {'has' if len(names) == 1 else 'have'} no snapshot of etcd",
@@ -287,7 +287,7 @@ def _reconcile(context: Context, records: Records, cluster: SealCluster, wait: W
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
         mention_proxy(cluster)
     elif not report.released:
-        print_message(*_why_stopped(report))
+        print_message(*why_stopped(report))
     return report
 
 
@@ -310,7 +310,7 @@ def _run_engine(context: Context, records: Records, cluster: SealCluster, wait: 
             async with context.environment.connect(context.common.root, records.settings()) as connections:
                 ports = connections.ports(records.management)
                 ports = replace(ports, images=ImagesAndSnapshot(ports.images, records.directory))
-                return await converge(desired_of(cluster, wait.lost_hosts), ports, listen, wait.timeout_seconds)
+                return await converge(desired_of(cluster, wait.lost_hosts), ports, listen, wait.timeout_seconds, is_new=records.is_new())
 
         report = context.environment.run(work())
         if not report.view.state.rebuild:
@@ -324,25 +324,3 @@ def _run_engine(context: Context, records: Records, cluster: SealCluster, wait: 
 
 def _store_preflight(records: Records, report: Report) -> None:
     records.store_preflight(dumps(all_checks(report.view), report.view.now))
-
-
-def _why_stopped(report: Report) -> tuple[str, str, list[str]]:
-    """Returns the message, the remedy and the failed step's last lines for a command that ended before the cluster was Ready."""
-    for error in immutable_changes(report):
-        return f"stopped: {error}", "apply the manifest without this change", []
-    if (host := former_cluster(report.view)) is not None:
-        text = (
-            f"stopped: {host.name} ({host.address}) belongs to another SealCluster, or to one whose records are lost; nothing was changed"
-        )
-        return text, f"choose other machines or, if the records are lost, get them back: {_recover_command(report.view, host)}", []
-    if report.assessment.paused:
-        return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
-    first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)
-    if first is None:
-        remedy = "`sealcluster status` shows more; when the cause is gone, run the same command again"
-        message, fault = report.conditions[ConditionType.READY].message, report.view.network.fault
-        cause = f"; the pod network: {fault}" if fault and fault not in message else ""
-        return f"stopped: {message}{cause}", remedy, []
-    more = sum(p.terminal for p in report.problems) - 1
-    others = f" (and {more} more problem{'s' if more != 1 else ''}: see `sealcluster status`)" if more else ""
-    return f"stopped: {first.message}{others}", _AFTER_STOP.remedy(first.reason, first.remedy), last_output(report, first, LAST_LINES)

@@ -7,21 +7,26 @@ import os
 import socket
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 
-from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster, validate_change
-from sealcluster.api.field_errors import FieldError
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RETRY_ANNOTATION, SealCluster
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.output.report_changes import waiting_for
 from sealcluster.core.errors import TransientError, invalid_spec
 from sealcluster.engine import Desired, Engine, Ports, Report
-from sealcluster.engine.lost_records import former_cluster
-from sealcluster.phases.backups import saving_keys
-from sealcluster.phases.distribute_registry import copying
-from sealcluster.phases.keep_images import storing_images
-from sealcluster.phases.prune_registry import pruning
+from sealcluster.engine.command_end import is_finished
 from sealcluster.read_only import NoImages
-from sealcluster.rules.handover import can_leave_to_operator
 from sealcluster.rules.host_removal import ineffective_acknowledgement
+
+
+class TimedOut(TransientError):
+    """The engine was stopped by the command's timeout. `report` is its last one, if any."""
+
+    def __init__(self, name: str, within: float | None, report: Report | None) -> None:
+        cause = waiting_for(report) if report else ""
+        text = f"waiting for {name}: not done within {within:.0f} s{f' ({cause})' if cause else ''}"
+        super().__init__(text, remedy="run the same command again to resume")
+        self.report = report
 
 
 def annotated(cluster: SealCluster, annotations: Mapping[str, str]) -> SealCluster:
@@ -67,10 +72,12 @@ def holder_identity() -> str:
     return f"cli@{socket.gethostname()}/{os.getpid()}"
 
 
-async def converge(desired: Desired, ports: Ports, listener: Callable[[Report], None], within: float | None = None) -> Report:
+async def converge(
+    desired: Desired, ports: Ports, listener: Callable[[Report], None], within: float | None, *, is_new: bool = False
+) -> Report:
     """Runs the engine until the cluster is Ready or deleted, is paused, or needs the user.
 
-    Raises TransientError after `within` seconds. Jobs that run on hosts then continue there.
+    Raises TimedOut after `within` seconds. Jobs that run on hosts then continue there. `is_new`: the first `run` is unfinished.
     """
     last: list[Report] = []
 
@@ -82,46 +89,17 @@ async def converge(desired: Desired, ports: Ports, listener: Callable[[Report], 
     timeout = asyncio.timeout(within)
     try:
         async with timeout:
-            return await run_to_end(engine, is_finished)
+            return await run_to_end(engine, partial(is_finished, is_new=is_new))
     except TimeoutError:
         if not timeout.expired():
             raise
-        cause = waiting_for(last[0]) if last else ""
-        raise TransientError(
-            f"waiting for {desired.name}: not done within {within:.0f} s{f' ({cause})' if cause else ''}",
-            remedy="run the same command again to resume",
-        ) from None
+        raise TimedOut(desired.name, within, last[0] if last else None) from None
 
 
 async def run_to_end(engine: Engine, until: Callable[[Report], bool]) -> Report:
     """Runs the engine, then its closing actions. Those that fail are among the report's problems of housekeeping."""
     report = await engine.run(until)
     return replace(report, housekeeping_problems=(*report.housekeeping_problems, *await engine.close()))
-
-
-def is_finished(report: Report) -> bool:
-    """Returns True if the command has nothing left to wait for."""
-    if report.view.deleting:
-        return report.released or _needs_user(report)
-    if former_cluster(report.view) is not None:
-        return True
-    tends_registry = report.ready and (copying(report.view) or storing_images(report.view) or pruning(report.view))
-    if saving_keys(report.view) or tends_registry:
-        return False
-    only_waits = report.assessment.applied and report.assessment.working is None
-    if only_waits and can_leave_to_operator(report.view, report.plans):  # that waits for a host that is down, however long it takes
-        return True
-    return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
-
-
-def immutable_changes(report: Report) -> list[FieldError]:
-    """Returns the changes that a running cluster cannot take. They occur if the spec was changed while `kubeadm init` already ran."""
-    view = report.view
-    return validate_change(view.state.made_from, view.spec) if view.initialized and not view.deleting else []
-
-
-def _needs_user(report: Report) -> bool:
-    return not report.running and (report.blocked or report.assessment.paused)
 
 
 async def observe_once(desired: Desired, ports: Ports, *, images: bool = True, backups: bool = False, previews: bool = False) -> Report:

@@ -12,6 +12,10 @@ from sealcluster.core.state import StateRecord
 FORMAT = 1
 
 
+class NewerFormat(ValueError):
+    """A later release has written the copy."""
+
+
 @dataclass(frozen=True, slots=True)
 class RecordsCopy:
     """All records but the keys, and without the Secrets and ConfigMaps that the spec refers to."""
@@ -33,7 +37,7 @@ class RecordsCopy:
         try:
             document = json.loads(text)
             if document["format"] > FORMAT:
-                raise ValueError("a newer release wrote it; use that release or a newer one")
+                raise NewerFormat("a newer release wrote it; use that release or a newer one")
             return cls(dict(document["cluster"]), StateRecord.loads(json.dumps(document["state"])), str(document["registryPassword"]))
         except (KeyError, TypeError, json.JSONDecodeError, RecursionError) as error:
             raise ValueError("it is damaged") from error

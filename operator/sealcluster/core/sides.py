@@ -6,7 +6,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sealcluster.api import RESTORE_ANNOTATION, RETRY_ANNOTATION, TAKEN_BACK_ANNOTATION, SealCluster, SealClusterSpec
+from sealcluster.api import (
+    RESTORE_ANNOTATION,
+    RETRY_ANNOTATION,
+    TAKEN_BACK_ANNOTATION,
+    InvalidSealCluster,
+    SealCluster,
+    SealClusterSpec,
+    parse,
+)
 from sealcluster.api.references import references_in
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
@@ -44,6 +52,16 @@ def document_of(cluster: SealCluster) -> dict[str, Any]:
     """Return the `Document` of a SealCluster."""
     annotations = {key: text for key, text in cluster.metadata.annotations.items() if key not in OF_THE_OPERATOR}
     return {"labels": dict(cluster.metadata.labels), "annotations": annotations, "spec": operator_spec(cluster.spec, cluster.name)}
+
+
+def local_form(body: Mapping[str, Any], state: StateRecord) -> SealCluster:
+    """Return the SealCluster without what only its API server and its operator need. An unreadable spec gives way to the one in force."""
+    metadata = {key: body["metadata"][key] for key in ("name", "labels", "generation") if key in body["metadata"]}
+    metadata["annotations"] = {key: text for key, text in (body["metadata"].get("annotations") or {}).items() if key not in OF_THE_OPERATOR}
+    try:
+        return parse({**body, "metadata": metadata, "status": {}})
+    except InvalidSealCluster:
+        return parse({**body, "metadata": metadata, "spec": state.accepted, "status": {}})
 
 
 def with_document(cluster: SealCluster, document: Document) -> SealCluster:

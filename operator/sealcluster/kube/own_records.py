@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, TypeVar
 
@@ -12,13 +12,13 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 from sealcluster.core.objects import field_at
 from sealcluster.core.paths import OPERATOR_NAMESPACE
-from sealcluster.core.sides import OF_THE_OPERATOR, OF_THIS_COMPUTER, Document, Side, Texts, document_of
+from sealcluster.core.sides import OF_THE_OPERATOR, Document, Side, Texts, document_of
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict, NotFound, Refused
 from sealcluster.kube.management import KubeManagement
-from sealcluster.kube.pivot import put_text, resource_of
+from sealcluster.kube.pivot import Handover, put_text, remove_text, resource_of
 from sealcluster.kube.records import CLUSTER_LABEL, FINALIZER
 from sealcluster.kube.resources import DEPLOYMENTS, NAMESPACES, SEALCLUSTERS, SECRETS
 
@@ -35,12 +35,19 @@ T = TypeVar("T")
 class LaterRelease(TerminalError):
     """The operator's spec has what this release does not know. Going on with an older copy would undo it."""
 
+    def __init__(self, name: str, detail: object) -> None:
+        super().__init__(
+            f"reading the spec of {name}: its operator has accepted what this command line does not know: {detail}",
+            reason=Reason.STATE_UNREADABLE,
+            remedy="use the operator's version of sealcluster, or a newer one",
+        )
+
 
 class OwnRecords:
-    """The SealCluster `name` in the operator's namespace, with its Secrets. `holder` identifies this command."""
+    """The SealCluster `name` in the operator's namespace, with its Secrets. `holder` identifies this command, and `within` is its timeout."""
 
-    def __init__(self, client: KubeClient, name: str, cluster_id: str, holder: str) -> None:
-        self._client, self._name, self._cluster_id, self._holder = client, name, cluster_id, holder
+    def __init__(self, client: KubeClient, name: str, cluster_id: str, holder: str, within: float | None = None) -> None:
+        self._client, self._name, self._cluster_id, self._holder, self._within = client, name, cluster_id, holder, within
         self.management = KubeManagement(client, OPERATOR_NAMESPACE, name)
         self._body: dict[str, Any] | None = None
         """The SealCluster as it was last read or written."""
@@ -61,16 +68,20 @@ class OwnRecords:
             await self._client.patch(SEALCLUSTERS, self._name, mark, OPERATOR_NAMESPACE)
         if before.state is not None and not before.was_stopped:
             await self._fence()
+        self.found = replace(await self.look(places), was_stopped=before.was_stopped)
+        return self.found
+
+    async def look(self, places: Iterable[tuple[str, str]]) -> Side:
+        """Like `take`, but change nothing."""
         side = await self._read()
         specs = (side.document["spec"] if side.document else None, side.state.accepted if side.state else None)
         wanted = [*places, *(place for spec in specs if spec for place in self._parsed({}, spec).spec.referenced_objects())]
         texts = {}
         for kind, name in () if self._is_foreign else dict.fromkeys(wanted):
             if (found := await self._client.find(resource_of(kind), name, OPERATOR_NAMESPACE)) is not None:
-                data = secret_data.decode({"kind": kind, **found})
-                texts[kind, name] = {key: text.decode(errors="replace") for key, text in data.items() if key not in OF_THIS_COMPUTER}
+                texts[kind, name] = secret_data.shared_texts(kind, found)
         self.kubeconfig = await self.management.load_kubeconfig() if side.state is not None else None
-        self.found = replace(side, texts=texts, was_stopped=before.was_stopped)
+        self.found = replace(side, texts=texts)
         return self.found
 
     async def _read(self) -> Side:
@@ -100,11 +111,7 @@ class OwnRecords:
         try:
             self._parsed({}, state.accepted)
         except InvalidSealCluster as error:
-            raise LaterRelease(
-                f"reading the spec of {self._name}: its operator has accepted what this command line does not know: {error.errors[0]}",
-                reason=Reason.STATE_UNREADABLE,
-                remedy="use the operator's version of sealcluster, or a newer one",
-            ) from None
+            raise LaterRelease(self._name, error.errors[0]) from None
         return state.accepted
 
     def _parsed(self, metadata: Document, spec: Document) -> SealCluster:
@@ -125,15 +132,18 @@ class OwnRecords:
     async def share(self, document: Document, texts: Texts) -> tuple[Document | None, Texts]:
         """Give the stopped SealCluster this document and these texts, so that kubectl and other state directories see them.
 
-        Returns what it holds afterwards. An older CRD drops or refuses what it does not know.
+        An empty text is deleted. Returns what it holds afterwards. An older CRD drops or refuses what it does not know.
         """
         if self._body is None and self.found.state is None:
             return None, {}
         if await self._is_being_deleted():
             return self.found.document, {}
-        written = {place: data for place, data in texts.items() if data and data != self.found.texts.get(place)}
+        written = {place: data for place, data in texts.items() if data != self.found.texts.get(place, {})}
         for (kind, name), data in written.items():
-            await put_text(self._client, OPERATOR_NAMESPACE, kind, name, data)
+            if data:
+                await put_text(self._client, OPERATOR_NAMESPACE, kind, name, data)
+            else:
+                await remove_text(self._client, OPERATOR_NAMESPACE, kind, name)
         if self._body is None or document == self.found.document:
             return self.found.document, written
         metadata = self._body["metadata"]
@@ -159,6 +169,12 @@ class OwnRecords:
             text = f"writing SealCluster {OPERATOR_NAMESPACE}/{self._name}: somebody has just changed it"
             raise TransientError(text, remedy=f"run `sealcluster retry {self._name}`") from None
         return self._body
+
+    async def make_room(self, texts: Texts) -> None:
+        """Remove the records for a handover with these texts. What would refuse that handover is raised first, so that they stay."""
+        if self._body is not None or self.found.state is not None:
+            await Handover(self._client, OPERATOR_NAMESPACE, self._name).check_texts(texts)
+        await self.remove()
 
     async def remove(self) -> None:
         """Delete the SealCluster and the records that `take` has read, without an operator's help and without any effect on hosts."""
@@ -229,7 +245,7 @@ class OwnRecords:
         async def is_gone() -> bool:
             return not await self._is_being_deleted()
 
-        if await _until(is_gone):
+        if await _until(is_gone, self._within):
             return f"note: the namespace {OPERATOR_NAMESPACE} was deleted, so the operator is installed again"
         return f"warning: the namespace {OPERATOR_NAMESPACE} is still being deleted; `kubectl describe namespace {OPERATOR_NAMESPACE}` says why"
 
@@ -242,13 +258,27 @@ class OwnRecords:
         async def runs() -> bool:
             return any(field_at(found, "status", "availableReplicas") for found in await self._deployments())
 
-        return bool(await self._deployments()) and await _until(runs)
+        return bool(await self._deployments()) and await _until(runs, self._within)
 
 
-async def unless_down(work: Callable[[], Awaitable[T]], *, patient: bool = False) -> tuple[T | None, str]:
+def metadata_patch(body: Document, annotations: Mapping[str, str | None], labels: Mapping[str, str | None]) -> list[dict[str, Any]]:
+    """Return a JSON patch that fails if somebody else has changed the spec. None removes an annotation or a label."""
+    metadata = body["metadata"]
+    patch = [{"op": "test", "path": "/metadata/generation", "value": metadata["generation"]}]
+    for field, changes in (("annotations", annotations), ("labels", labels)):
+        values = {key: text for key, text in {**(metadata.get(field) or {}), **changes}.items() if text is not None}
+        patch.append({"op": "add", "path": f"/metadata/{field}", "value": values})
+    return patch
+
+
+Reading = Callable[[OwnRecords, Iterable[tuple[str, str]]], Awaitable[Side]]
+"""`OwnRecords.take` or `OwnRecords.look`."""
+
+
+async def unless_down(work: Callable[[], Awaitable[T]], *, patience: float | None = 0) -> tuple[T | None, str]:
     """Return the result of some work with the API, or why it has failed: a broken API must not hold up its own repair.
 
-    `patient`: after a transient error, try again for a while.
+    `patience`: seconds for which a transient error is retried, as for `_until`.
     """
     outcome: list[tuple[T | None, str]] = []
 
@@ -262,14 +292,14 @@ async def unless_down(work: Callable[[], Awaitable[T]], *, patient: bool = False
             return not isinstance(error, TransientError)
         return True
 
-    await (_until(is_settled) if patient else is_settled())
+    await _until(is_settled, patience)
     return outcome[-1]
 
 
-async def _until(look: Callable[[], Awaitable[bool]]) -> bool:
-    """Look again and again, and return False if the answer stays False for `PATIENCE`."""
+async def _until(look: Callable[[], Awaitable[bool]], within: float | None) -> bool:
+    """Look again and again, and return False if the answer stays False for `PATIENCE`, or for `within` seconds if that is less."""
     clock = asyncio.get_running_loop().time
-    deadline = clock() + PATIENCE
+    deadline = clock() + (PATIENCE if within is None else min(within, PATIENCE))
     while not await look():
         if clock() >= deadline:
             return False

@@ -110,6 +110,11 @@ class Handover:
             await self._client.create(SEALCLUSTERS, {**parcel.document, "metadata": metadata}, self._namespace)
         return pieces
 
+    async def check_texts(self, texts: Texts) -> None:
+        """Raise TerminalError if one of these Secrets and ConfigMaps exists with another content."""
+        for (kind, name), data in texts.items():
+            await self._text(kind, name, data, done=False)
+
     async def _served(self) -> None:
         async for _ in self._client.pages(SEALCLUSTERS, self._namespace, page=1):
             break
@@ -136,12 +141,10 @@ class Handover:
     async def _text(self, kind: str, name: str, data: Mapping[str, str], *, done: bool) -> Piece:
         """Compare a user's Secret or ConfigMap. Before the pivot a different content belongs to someone else; afterwards users may change it."""
         there = await self._client.find(resource_of(kind), name, self._namespace)
-        if there is not None and not done:
-            found = secret_data.decode({"kind": kind, **there})
-            if found != {key: value.encode() for key, value in data.items()}:
-                raise self._taken(
-                    f"{kind} {self._namespace}/{name} exists with a different content", "rename or remove it, or use another namespace"
-                )
+        if there is not None and not done and secret_data.texts(kind, there) != data:
+            raise self._taken(
+                f"{kind} {self._namespace}/{name} exists with a different content", "rename or remove it, or use another namespace"
+            )
         return Piece(CREATE if there is None else KEEP, kind, name, "from the command line")
 
     def _taken(self, what: str, remedy: str = "use another namespace, or another name") -> TerminalError:
@@ -152,12 +155,26 @@ class Handover:
 
 
 async def put_text(client: KubeClient, namespace: str, kind: str, name: str, data: Mapping[str, str]) -> None:
-    """Create a user's Secret or ConfigMap, or replace all its keys."""
+    """Create a user's Secret or ConfigMap, or replace all its keys that are text."""
     wanted, there = _object(kind, name, data), await client.find(resource_of(kind), name, namespace)
     if there is None:
         await client.create(resource_of(kind), wanted, namespace)
-    elif (there.get("data") or {}) != wanted["data"]:
-        await client.patch(resource_of(kind), name, {"data": dict.fromkeys(there.get("data") or ()) | wanted["data"]}, namespace)
+    elif (present := secret_data.texts(kind, there)) != data:
+        patch = {"data": dict.fromkeys(present) | wanted["data"]}
+        if there.get("binaryData"):  # a ConfigMap must not have a key in both maps
+            patch["binaryData"] = dict.fromkeys([*present, *data])
+        await client.patch(resource_of(kind), name, patch, namespace)
+
+
+async def remove_text(client: KubeClient, namespace: str, kind: str, name: str) -> None:
+    """Delete a user's Secret or ConfigMap. If it has keys that are no text, it stays with only those."""
+    there = await client.find(resource_of(kind), name, namespace)
+    if there is None:
+        return
+    if secret_data.decode({**there, "kind": kind}).keys() - secret_data.texts(kind, there).keys():
+        await put_text(client, namespace, kind, name, {})
+    else:
+        await client.delete(resource_of(kind), name, namespace)
 
 
 def resource_of(kind: str) -> Resource:

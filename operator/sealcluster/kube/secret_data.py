@@ -43,6 +43,18 @@ def decode(secret: Mapping[str, Any]) -> dict[str, bytes]:
     return {key: base64.b64decode(value) for key, value in data.items()}
 
 
+def texts(kind: str, found: Mapping[str, Any]) -> dict[str, str]:
+    """The keys of a Secret or ConfigMap that are UTF-8 text. No spec can use the others, so they are neither copied nor changed."""
+    data = decode({**found, "kind": kind})
+    decoded = {key: value.decode(errors="replace") for key, value in data.items()}
+    return {key: text for key, text in decoded.items() if text.encode() == data[key]}
+
+
+def shared_texts(kind: str, found: Mapping[str, Any]) -> dict[str, str]:
+    """Like `texts`, but without the keys in which only the command line has a say."""
+    return {key: text for key, text in texts(kind, found).items() if key not in sides.OF_THIS_COMPUTER}
+
+
 def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:
     """One key as text. Raises SecretMissing if it is absent or not UTF-8."""
     if key not in data:

@@ -5,18 +5,19 @@ The handover needs a working operator, but neither healthy applications nor heal
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from sealcluster.api import AddOnState, SealCluster, SealClusterSpec
+from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.objects import short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
-from sealcluster.core.plan import PhasePlan
-from sealcluster.core.sides import AGENT, IDENTITY
+from sealcluster.core.plan import Action, PhasePlan, Problem
+from sealcluster.core.sides import AGENT, IDENTITY, Texts, operator_spec
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Kind
 from sealcluster.rules.add_ons.state import Need, current_facts, judge_add_on
 from sealcluster.rules.etcd.restore import ETCD_RESTORE
 from sealcluster.rules.generations import witnesses
@@ -25,6 +26,8 @@ from sealcluster.rules.newer_side import Comparison
 from sealcluster.rules.self_management import is_newer, operator_entry, operator_values, value_at
 
 NOT_RUNNING = "its operator does not run"
+SILENCE = 60.0
+"""Seconds after which a command no longer expects a worker to answer."""
 
 
 def obstacle(view: ClusterView, plans: Mapping[str, PhasePlan], *, is_new: bool) -> str:
@@ -50,6 +53,38 @@ def obstacle(view: ClusterView, plans: Mapping[str, PhasePlan], *, is_new: bool)
 def can_leave_to_operator(view: ClusterView, plans: Mapping[str, PhasePlan]) -> bool:
     """Return True if a command need not wait for the cluster's health. A replica may be on the very host that is down."""
     return operator_entry(view.spec) is not None and obstacle(view, plans, is_new=False) in ("", NOT_RUNNING)
+
+
+def can_have_it_now(
+    newest: SealCluster, view: ClusterView, plans: Mapping[str, PhasePlan], running: Collection[str], *, is_new: bool
+) -> bool:
+    """Return True if a command whose time is up can still hand the cluster over. `view`, `plans` and `running` are its last pass.
+
+    That pass tells nothing of a newer spec, nor of what a step did before it was stopped.
+    """
+    is_current = operator_spec(newest.spec, newest.name) == operator_spec(view.spec, newest.name)
+    return is_current and not running and operator_entry(newest.spec) is not None and not obstacle(view, plans, is_new=is_new)
+
+
+def waits_only_for_workers(view: ClusterView, plans: Mapping[str, PhasePlan], problems: Iterable[Problem]) -> bool:
+    """Return True if workers that do not answer hold up all that is left. The operator can wait for them as well as a command."""
+    workers = (host for host in view.hosts.values() if not (host.is_control_plane or host.was_control_plane))
+    silent = {host.name for host in workers if host.error is not None and host.unreachable_for >= SILENCE}
+    is_retrying = any(not problem.terminal and problem.host not in silent for problem in problems)
+    return bool(silent) and not is_retrying and all(_is_held_up(action, silent) for plan in plans.values() for action in plan.actions)
+
+
+def _is_held_up(action: Action, silent: Collection[str]) -> bool:
+    """Return True if the action waits for one of these hosts, for a person, or for another action, which is judged by itself."""
+    awaited = action.awaited
+    if action.host in silent or action.waiting_on in silent:
+        return True
+    return awaited is not None and (awaited.host in silent or awaited.kind in (Kind.STEP, Kind.PERSON))
+
+
+def requests_for_operator(annotations: Mapping[str, str]) -> dict[str, str]:
+    """Return those requests of a command that the operator must get too, because they may not have begun. It serves none twice."""
+    return {key: text for key, text in annotations.items() if key in (ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION)}
 
 
 def _is_unfinished(plan: PhasePlan | None) -> bool:
@@ -94,7 +129,7 @@ def awaits_api(view: ClusterView) -> bool:
     return lacks_text and has_most_hosts and view.hold is None
 
 
-def refuse_pivot(cluster: SealCluster, state: StateRecord | None, manifest: str) -> None:
+def refuse_pivot(cluster: SealCluster, state: StateRecord | None, manifest: str, *, is_taken_back: bool) -> None:
     """Raise TerminalError if no operator outside the cluster can go on with these records. `manifest` is the path of its file."""
     if state is None:
         why, remedy = (
@@ -105,9 +140,35 @@ def refuse_pivot(cluster: SealCluster, state: StateRecord | None, manifest: str)
         why, remedy = "its control plane is not built again yet", f"finish that: sealcluster retry {cluster.name}"
     elif cluster.deleting:
         why, remedy = "it is being deleted", f"finish the deletion: sealcluster delete {cluster.name} --reset"
+    elif is_taken_back:
+        why, remedy = "it may still hold its own records and SSH credentials, and edits that only it knows", _how_to_end(cluster)
     else:
         return
     raise TerminalError(f"handing over {cluster.name}: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
+
+
+def _how_to_end(cluster: SealCluster) -> str:
+    if operator_entry(cluster.spec) is None:
+        return f"first finish the end of self-management: sealcluster retry {cluster.name}"
+    return f"first end self-management: run `sealcluster edit {cluster.name}`, and set selfManaged.enabled to false"
+
+
+def warning_of_retain(name: str) -> tuple[str, str]:
+    """Return the warning for a cluster that is given up with its records inside, and its remedy."""
+    text = f"warning: the SSH credentials of {name} and its records stay in its namespace {OPERATOR_NAMESPACE}"
+    return f"{text}, so every cluster-admin stays root on its hosts", "to remove them, apply its manifest with selfManaged.enabled: false"
+
+
+def refuse_removals(name: str, listed: Iterable[str], newest: SealClusterSpec) -> None:
+    """Raise TerminalError if the comparison would remove one of these hosts, which a request lists."""
+    staying = {host.name for host in newest.hosts}
+    if removed := [host for host in listed if host not in staying]:
+        raise TerminalError(
+            f"changing {name}: the request lists {short_list(removed)}, which somebody has removed from the cluster's SealCluster since",
+            reason=Reason.INVALID_SPEC,
+            remedy=f"run `sealcluster take-back {name}`, which reads that edit and changes no host; then a manifest that lists "
+            f"a host keeps it, and `sealcluster retry {name}` removes it",
+        )
 
 
 def warnings_of_login(cluster: str, name: str, data: Mapping[str, str]) -> Iterator[str]:
@@ -118,15 +179,26 @@ def warnings_of_login(cluster: str, name: str, data: Mapping[str, str]) -> Itera
             "if the hosts need another one, put it into the operator's Secret"
         )
     if AGENT in data:
-        remedy = f"run `sealcluster retry {cluster} --key FILE` with a key that the hosts accept"
-        if not (data.get("ssh-privatekey") or data.get("password")):
-            text = f"handing over {cluster}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
-            raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
+        _refuse_agent_alone(cluster, data)
+        remedy = _how_to_give_key(cluster)
         yield f"warning: the operator gets the key in Secret {name}, but none of ssh-agent; if the hosts need one, first {remedy}"
 
 
-def refuse_handover(name: str, last: Comparison) -> None:
-    """Raise an error if the last comparison shows that a handover would lose something."""
+def _refuse_agent_alone(cluster: str, data: Mapping[str, str]) -> None:
+    if AGENT in data and not (data.get("ssh-privatekey") or data.get("password")):
+        text = f"handing over {cluster}: the key for its hosts is only in ssh-agent, and the operator needs a copy"
+        raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=_how_to_give_key(cluster))
+
+
+def _how_to_give_key(cluster: str) -> str:
+    return f"run `sealcluster retry {cluster} --key FILE` with a key that the hosts accept"
+
+
+def refuse_handover(cluster: SealCluster, last: Comparison, stored: Texts) -> None:
+    """Raise an error if a handover would lose something, or leave the operator without a login. `stored`: the state directory's texts."""
+    name = cluster.name
+    for place in cluster.spec.referenced_objects():
+        _refuse_agent_alone(name, stored.get(place, {}))
     if last.trouble or last.has_other_records:
         why = last.trouble or "another manager has just had it"
         raise TransientError(f"handing over {name}: {why}", remedy=f"run `sealcluster retry {name}`")
@@ -142,6 +214,25 @@ def without_manager(name: str, why: str) -> tuple[str, str]:
     """Return the warning for a cluster that is to manage itself and does not, and its remedy."""
     text = f"warning: {name} is not handed over to its operator: {why}; until then, only commands repair it, renew and back it up"
     return text, f"when the cause is gone, run `sealcluster retry {name}`"
+
+
+def keys_stay(name: str, why: str) -> tuple[str, str]:
+    """Return the warning for an end of self-management that is not finished, and its remedy."""
+    return f"warning: the SSH credentials of {name} are still in the cluster: {why}", f"to remove them, run `sealcluster retry {name}`"
+
+
+def left_unfinished(cluster: SealCluster) -> tuple[str, str]:
+    """Return the warning for a cluster that was taken back and whose command ends early, and its remedy."""
+    warning = keys_stay if operator_entry(cluster.spec) is None else without_manager
+    return warning(cluster.name, "this command has not finished")
+
+
+def notes_of_preview(result: Comparison) -> Iterator[str]:
+    """Yield what a plan has from the cluster, or that it may lack something."""
+    if result.taken:
+        yield f"note: newer in the cluster, and taken from there when this is applied: {', '.join(result.taken)}"
+    if result.trouble:
+        yield f"note: {result.trouble}; edits in the cluster are not in this plan"
 
 
 def notes_of_take_back(result: Comparison) -> Iterator[str]:

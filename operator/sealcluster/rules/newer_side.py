@@ -36,6 +36,8 @@ class Base:
     """The cluster ID of etcd, which a restore changes."""
     generation: str = ""
     """That of the records from which the document was taken; empty if it was read from the API."""
+    outdated: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """Digests of the texts that a restore has brought back, until the API has taken their replacement."""
 
 
 def local_side(cluster: SealCluster, state: StateRecord, pki: PKI, stored: Texts) -> Side:
@@ -77,6 +79,7 @@ class Comparison:
         self._taken: list[str] = []
         self._lost: list[str] = []
         self._withheld: list[str] = []
+        self._unconfirmed: list[Place] = []
         self.set_aside: dict[str, Mapping[str, Any]] = {}
         """Content that is not used, by a name for its file."""
 
@@ -89,6 +92,16 @@ class Comparison:
     def referenced(self) -> Texts:
         """The texts that the newest spec refers to."""
         return {place: self.texts[place] for place in self.spec.referenced_objects() if place in self.texts}
+
+    @property
+    def for_api(self) -> Texts:
+        """The texts that the API is to hold. An empty one is to be deleted, because an operator would give it to the hosts."""
+        return {**{place: {} for place in self._unconfirmed}, **{place: data for place, data in self.referenced.items() if data}}
+
+    @property
+    def taken(self) -> list[str]:
+        """What the state directory gets from the other sides."""
+        return [*changed_paths(self._before.document, self.document), *self._taken]
 
     @property
     def has_changed(self) -> bool:
@@ -105,10 +118,13 @@ class Comparison:
             fence = max(side.state.fence for side in (self._before, inside) if side is not None and side.state is not None)
             is_unconfirmed = self.state.from_backup or newest is None or newest is on_hosts
             self.state = superseded(replace(self.state, fence=fence, holder="", from_backup=is_unconfirmed), holder)
+        is_behind = inside is not None and self._is_behind(inside)
         if inside is not None:
-            self._take_from_api(inside)
+            self._take_document(inside, is_behind=is_behind)
         if self.has_other_records or is_copy:
-            self._withhold_stale_texts(inside.texts if inside is not None else {})
+            self._withhold_stale_texts(inside.texts if inside is not None else {}, is_behind=is_behind)
+        if inside is not None:
+            self._take_texts(inside, is_behind=is_behind)
 
     def local_changes(self, stored: Texts) -> Texts:
         """Return the texts to write into a state directory that holds these. An empty one is to be deleted.
@@ -127,20 +143,26 @@ class Comparison:
 
     def record_shared(self, document: Document | None, texts: Texts) -> Base:
         """Record that the API holds this document, if any, and these texts now. Return the new base."""
-        self.base = _shared_base(self.base, document, texts)
+        written = set(map(_words, texts))
+        outdated = {words: found for words, found in self.base.outdated.items() if words not in written}
+        self.base = replace(_shared_base(self.base, document, texts), outdated=outdated)
         self.not_taken_by_api = list(changed_paths(document, self.document)) if document is not None else []
         return self.base
 
     def messages(self, folder: str) -> list[str]:
         """Return what people have to know of the result. `folder` is where they find what was set aside."""
-        taken = [*changed_paths(self._before.document, self.document), *self._taken]
         sentences = (
-            (taken, "note: newer in the cluster, and taken from there: {}"),
+            (self.taken, "note: newer in the cluster, and taken from there: {}"),
             (self._lost, f"warning: this state directory replaces what the cluster has for {{}}; the cluster's content is in {folder}"),
             (
                 self._withheld,
                 f"warning: the copies of {{}} may be out of date, and the cluster's own cannot be read; "
                 f"the hosts keep what they have, and the copies are in {folder}",
+            ),
+            (
+                [_words(place) for place in self._unconfirmed],
+                f"warning: a restore has brought back {{}}, and the hosts may have newer content; they keep what they have, and the "
+                f"restored content moves from the cluster to {folder}; create it again with the present content, with kubectl or in a manifest",
             ),
         )
         return [sentence.replace("{}", ", ".join(names), 1) for names, sentence in sentences if names]
@@ -165,24 +187,33 @@ class Comparison:
             self._taken.append("the records")
         self.state, self.pki, self.has_other_records = side.state, side.pki, True
         self._merge({**self.base.document, "spec": inherited["spec"]}, theirs)
-        self.base = Base(theirs, self.base.texts, side.state.init.etcd_cluster_id, side.state.generation)
+        self.base = replace(self.base, document=theirs, etcd=side.state.init.etcd_cluster_id, generation=side.state.generation)
 
-    def _take_from_api(self, inside: Side) -> None:
+    def _take_document(self, inside: Side, *, is_behind: bool) -> None:
         """Take what people have changed with kubectl. What a restore of etcd has brought back is no such change."""
-        is_behind = self._is_behind(inside)
         if inside.unreadable is not None:
             self._lose(["spec"], "spec", inside.unreadable)
         if inside.document is not None and is_behind:
             self._lose(list(changed_paths(inside.document, self.document)), "sealcluster", inside.document)
         elif inside.document is not None:
             self._merge(self.base.document, inside.document)
+
+    def _take_texts(self, inside: Side, *, is_behind: bool) -> None:
+        """Take the Secrets and ConfigMaps that people have changed, and make the API's content the base."""
         is_in_use = inside.document is not None or inside.state is not None
         referenced = {place: inside.texts[place] for place in self.spec.referenced_objects() if place in inside.texts}
         # Before the first handover, a Secret of the same name is somebody else's.
         theirs = {place: data for place, data in referenced.items() if is_in_use or _words(place) in self.base.texts}
+        old = {place: data for place, data in theirs.items() if is_behind or _digest(data) == self.base.outdated.get(_words(place))}
         for place, data in theirs.items():
-            self._take_text(place, data, is_behind=is_behind)
-        self.base = replace(_shared_base(self.base, inside.document, theirs), etcd=self.state.init.etcd_cluster_id, generation="")
+            if place not in old:
+                self._take_text(place, data)
+        is_confirmed = self._are_on_hosts(self.texts, old)
+        for place, data in old.items():
+            self._fill_text(place, data, is_confirmed=is_confirmed)
+        outdated = _digests({place: data for place, data in old.items() if data != self.texts.get(place, {})})
+        base = _shared_base(self.base, inside.document, theirs)
+        self.base = replace(base, etcd=self.state.init.etcd_cluster_id, generation="", outdated=outdated)
 
     def _is_behind(self, inside: Side) -> bool:
         """Return True if the API holds something older than the base."""
@@ -204,37 +235,57 @@ class Comparison:
         self._lose(lost, "sealcluster", theirs)
         self.document = merged
 
-    def _take_text(self, place: Place, theirs: Mapping[str, str], *, is_behind: bool) -> None:
+    def _take_text(self, place: Place, theirs: Mapping[str, str]) -> None:
         ours, base = self.texts.get(place), self.base.texts.get(_words(place))
-        if ours is None or (_digest(ours) == base and not is_behind):
-            newest = theirs
-        elif _digest(theirs) == base and not is_behind:
-            return
-        else:
-            newest = {**theirs, **ours} if is_behind else ours  # ours lacks the keys that were withheld
-        if newest != theirs:
-            self._lose([_words(place)], "-".join(place).lower(), theirs)
-        if newest != ours:
-            self._taken.append(_words(place))
-            self.texts[place] = newest
+        if ours is None or _digest(ours) == base:
+            self._use(place, theirs)
+        elif _digest(theirs) != base and theirs != ours:
+            self._lose([_words(place)], _file(place), theirs)
 
-    def _withhold_stale_texts(self, inside: Texts) -> None:
-        """Set aside the copies that the API has not confirmed, unless they are what the hosts have got.
+    def _fill_text(self, place: Place, old: Mapping[str, str], *, is_confirmed: bool) -> None:
+        """Take the keys that we lack from a text that a restore has brought back. Those that hosts get need their confirmation."""
+        ours = self.texts.get(place, {})
+        doubtful = set() if is_confirmed else {*self.spec.referenced_texts()}
+        newest = {**{key: text for key, text in old.items() if (*place, key) not in doubtful}, **ours}
+        if old.keys() - newest.keys():
+            self._unconfirmed.append(place)
+            self.set_aside[f"restored-{_file(place)}"] = old
+        elif newest != old:
+            self._lose([_words(place)], _file(place), old)
+        self._use(place, newest)
+
+    def _use(self, place: Place, data: Mapping[str, str]) -> None:
+        if data != self.texts.get(place, {}):
+            self._taken.append(_words(place))
+            self.texts[place] = data
+
+    def _places_on_hosts(self) -> tuple[tuple[str, str, str], ...]:
+        return SealClusterSpec.model_validate(self.state.accepted or self.document["spec"]).referenced_texts()
+
+    def _are_on_hosts(self, ours: Texts, others: Texts) -> bool:
+        """Return True if our texts, with the keys that they lack from these others, are what the hosts have got."""
+        texts = {place: {**others.get(place, {}), **ours.get(place, {})} for place in (*others, *ours)}
+        return has_texts(self.state, [texts.get((kind, name), {}).get(key) for kind, name, key in self._places_on_hosts()])
+
+    def _withhold_stale_texts(self, inside: Texts, *, is_behind: bool) -> None:
+        """Set aside the copies that the API cannot correct, unless they are what the hosts have got.
 
         The records have one digest for all texts, so it cannot be told which one differs.
         """
-        places = SealClusterSpec.model_validate(self.state.accepted or self.document["spec"]).referenced_texts()
-        if has_texts(self.state, [self.texts.get((kind, name), {}).get(key) for kind, name, key in places]):
+        places, current = self._places_on_hosts(), {} if is_behind else inside
+        unchanged = {place for place, copy in self.texts.items() if _digest(copy) == self.base.texts.get(_words(place))}
+        corrected = {**self.texts, **{place: data for place, data in current.items() if place in unchanged}}
+        if self._are_on_hosts(corrected, inside):
             return
         for place in dict.fromkeys(place[:2] for place in places):
-            copy = self.texts.get(place)
-            if copy is None or place in inside or _digest(copy) != self.base.texts.get(_words(place)):
+            if place not in unchanged or place in current:
                 continue
+            copy = self.texts[place]
             rest = {key: text for key, text in copy.items() if (*place, key) not in places}
             if rest == copy:
                 continue
             self._withheld.append(_words(place))
-            self.set_aside["-".join(place).lower()] = copy
+            self.set_aside[_file(place)] = copy
             self.base = _shared_base(self.base, None, {place: rest})
             self.texts[place] = rest
             if not rest:
@@ -263,6 +314,10 @@ def _fits(document: Mapping[str, Any], state: StateRecord) -> bool:
 
 def _words(place: Place) -> str:
     return " ".join(place)
+
+
+def _file(place: Place) -> str:
+    return "-".join(place).lower()
 
 
 def _digest(data: Mapping[str, str]) -> str:

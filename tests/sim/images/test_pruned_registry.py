@@ -7,9 +7,9 @@ import pytest
 
 from sealcluster.api import SNAPSHOT_ANNOTATION
 from sealcluster.api.remedies import ManagedBy
-from sealcluster.cli.session import is_finished
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.plan import PhasePlan, Problem
+from sealcluster.engine.command_end import is_finished
 from sealcluster.phases.prune_registry import LIST_AGAIN, PRUNE_JOB, PruneFormerImages, pruning
 from sealcluster.rules.etcd.snapshots import DAY, ROLLBACK_PERIOD
 from sealcluster.rules.prune_registry import registries_to_check

@@ -187,7 +187,7 @@ def test_an_operator_that_a_restore_brought_back_waits_for_the_command_line(lone
     assert lone.cli("take-back").code == 0
     with monkeypatch.context() as patched:
         # As if the command ended just before it looks at the restored API.
-        patched.setattr(transfer, "with_newest", lambda _context, _records, cluster, run: (run(cluster), cluster))
+        patched.setattr(transfer, "with_newest", lambda _context, _records, cluster, run, *_: (run(cluster), cluster))
         patched.setattr(transfer, "may_hand_over", lambda *_: False)
         assert "default is ready" in lone.cli("restore", "--snapshot", snapshot, "--yes").err
     before = jobs(lone)

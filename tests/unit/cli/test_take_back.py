@@ -2,6 +2,7 @@
 
 import asyncio
 import base64
+import copy
 import json
 
 import pytest
@@ -9,8 +10,9 @@ import yaml
 
 from sealcluster.cli.input import own_operator
 from sealcluster.core.objects import ObjectId
-from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.own_records import OwnRecords
 from sealcluster.kube.pivot import put_text
 from sealcluster.kube.records import secret
 from sealcluster.kube.resources import DEPLOYMENTS, SEALCLUSTERS, SECRETS
@@ -24,6 +26,7 @@ pytestmark = pytest.mark.scenarios
 NEWER_OPERATOR = "sealcluster:v99.0.0"
 REGISTRY = {"name": "git.example", "credentialsSecretRef": {"name": "login"}}
 MARK = "sealcluster.io/taken-back"
+SILENT_WORKER = {"name": "w", "address": "10.0.0.99", "roles": ["worker"]}
 
 
 @pytest.fixture
@@ -97,6 +100,24 @@ def update_operator(own, monkeypatch):
     with monkeypatch.context() as patched:
         patched.setattr(own_operator, "own_version", lambda: "99.0.0")
         return own.cli("run", "--self-managed")
+
+
+def lose_worker(own):
+    assert own.cli("run", "--nodes", "10.0.0.12").code == 0
+    own.environment.power_off(own.machines["b"])
+    own.pass_time(120)
+
+
+def restore_after_an_outage(own, snapshot):
+    break_api_server(own)
+    assert own.cli("take-back").code == 0
+    return own.cli("restore", "--snapshot", snapshot, "--yes")
+
+
+def manifest_file(own):
+    file = own.cli.folder / "cluster.yaml"
+    file.write_text((own.cli.state / "default/cluster.yaml").read_text())
+    return file
 
 
 # --- the newer side wins ---------------------------------------------------------------------------------------------
@@ -180,6 +201,119 @@ def test_what_a_restore_brings_back_is_not_taken_for_an_edit(own):
     assert (done.code, own.snapshot, own.secret("login", "password"), host_has(own, "newer")) == (0, None, "newer", True), done.err
 
 
+@pytest.mark.parametrize("may_delete", [True, pytest.param(False, marks=pytest.mark.thorough)])
+def test_the_password_of_a_snapshot_reaches_neither_the_hosts_nor_the_operator(own, may_delete):
+    use_registry(own, "former")
+    snapshot = own.take_snapshot()
+    set_password(own, "newer")
+    own.pass_time(400)
+    if not may_delete:
+        own.kube.forbidden.add(("DELETE", "secrets"))
+    done = restore_after_an_outage(own, snapshot)
+    if not may_delete:
+        own.kube.forbidden.clear()
+        done = own.cli("retry")
+    own.pass_time(400)
+    assert (done.code, "a restore has brought back Secret login" in done.err, is_managed_inside(own)) == (3, True, True), done.err
+    assert (own.snapshot, host_has(own, "newer"), "login" in secrets(own)) == (None, True, False)
+    assert {json.loads(file.read_text())["password"] for file in own.cli.state.glob("default/set-aside/*/restored-*")} == {"former"}
+    set_password(own, "newer")
+    own.until("Ready")
+
+
+@pytest.mark.thorough
+def test_the_password_of_a_snapshot_is_used_if_the_hosts_confirm_it(own):
+    use_registry(own, "former")
+    snapshot = own.take_snapshot()
+    set_password(own, "newer")
+    own.pass_time(400)
+    own.snapshot = copy.deepcopy(own.kube.store.objects)  # as in a snapshot of the timer, of which the state directory knows nothing
+    done = restore_after_an_outage(own, snapshot)
+    assert (done.code, own.secret("login", "password"), host_has(own, "newer")) == (0, "newer", True), done.err
+
+
+@pytest.mark.thorough
+def test_a_restored_secret_that_no_host_gets_is_named_and_kept_in_a_file(own):
+    put_secret(own, "pull", **{".dockerconfigjson": '{"auths": {}}'})
+    own.patch({"spec": {"pullSecretRefs": [{"name": "pull"}]}})
+    own.until("Ready")
+    snapshot = own.take_snapshot()
+    put_secret(own, "pull", **{".dockerconfigjson": '{"auths":{}}'})
+    own.snapshot = copy.deepcopy(own.kube.store.objects)
+    done = restore_after_an_outage(own, snapshot)
+    assert (done.code, "replaces what the cluster has for Secret pull" in done.err) == (0, True), done.err
+    (file,) = own.cli.state.glob("default/set-aside/*/secret-pull.json")
+    assert json.loads(file.read_text()) == {".dockerconfigjson": '{"auths":{}}'}
+
+
+def test_a_key_that_is_no_text_stays_as_it_is(own):
+    binary = base64.b64encode(b"\x30\x82\xff\xfe").decode()
+    own.run(KubeClient(own.kube).patch(SECRETS, "default-ssh", {"data": {"store.p12": binary}}, OPERATOR_NAMESPACE))
+    assert own.cli("take-back").code == 0
+    own.cli.password.write_text("another")
+    own.machines["a"].login.password = "another"
+    done = own.cli("retry", "--password-file", str(own.cli.password))
+    assert (done.code, is_managed_inside(own), own.secret("default-ssh", "password")) == (0, True, "another"), done.err
+    assert own.kube.store.get(("secrets", OPERATOR_NAMESPACE, "default-ssh"))["data"]["store.p12"] == binary
+
+
+@pytest.mark.thorough
+def test_a_handover_that_is_refused_leaves_the_records_in_the_cluster(own, monkeypatch):
+    make_room = OwnRecords.make_room
+
+    async def after_an_edit(inside, texts):
+        await put_text(KubeClient(own.kube), OPERATOR_NAMESPACE, "Secret", "default-ssh", {**texts["Secret", "default-ssh"], "note": "new"})
+        await make_room(inside, texts)
+
+    assert own.cli("take-back").code == 0
+    with monkeypatch.context() as patched:
+        patched.setattr(OwnRecords, "make_room", after_an_edit)
+        done = own.cli("retry")
+    assert (done.code, "different content" in done.err, "default-state" in secrets(own)) == (2, True, True), done.err
+    assert (own.cli("retry").code, own.secret("default-ssh", "note")) == (0, "new")
+
+
+def test_a_host_that_the_request_lists_is_not_removed_by_an_edit_in_the_cluster(own):
+    assert own.cli("run", "--nodes", "10.0.0.12").code == 0
+    assert own.cli("take-back").code == 0
+    own.patch([{"op": "remove", "path": "/spec/hosts/1"}])
+    file, before = manifest_file(own), own.local_spec()
+    file.write_text(file.read_text().replace("deletionPolicy: Retain", "deletionPolicy: Reset"))
+    for done in (own.cli("plan", "-f", str(file)), own.cli("apply", "-f", str(file)), edit(own, "s/ keep: .*/ keep: 12/")):
+        assert (done.code, "the request lists default-w1" in done.err) == (2, True), done.err
+    assert (own.local_spec(), len(own.nodes())) == (before, 2)
+    plan = own.cli("plan", "--exit-code")
+    assert ("spec.hosts.default-w1" in plan.err, "default-w1" in plan.out, own.local_spec()) == (True, True, before), plan.out + plan.err
+    assert own.cli("take-back").code == 0
+    assert (own.cli("apply", "-f", str(file)).code, len(own.nodes()), len(own.body["spec"]["hosts"])) == (0, 2, 2)
+
+
+def test_a_cluster_that_was_taken_back_is_not_pivoted(own):
+    assert own.cli("take-back").code == 0
+    done = own.cli("pivot", "-n", "clusters")
+    assert (done.code, "first end self-management" in done.err, own.kube.store.listed("secrets", "clusters")) == (2, True, []), done.err
+    assert edit(own, "s/enabled: true/enabled: false/").code == 0
+    assert (own.cli("pivot", "-n", "clusters").code, secrets(own)) == (0, set())
+
+
+@pytest.mark.parametrize("part", ["spec", pytest.param("format", marks=pytest.mark.thorough)])
+def test_records_of_a_later_release_on_the_hosts_are_not_taken_back(own, part):
+    own.pass_time(200)
+    break_api_server(own)
+    files = own.machines["a"].files
+    found = json.loads(files.text(RECORDS_COPY))
+    found["format"] += part == "format"
+    found["cluster"]["spec"]["later"] = True
+
+    async def write():
+        files.write(RECORDS_COPY, json.dumps(found).encode())
+
+    own.run(write())
+    done = own.cli("take-back")
+    assert (done.code != 0, "use the operator's version" in done.err) == (True, True), done.err
+    assert [own.cli(command).code for command in ("status", "list", "kubeconfig")] == [0, 0, 0]
+
+
 def test_an_older_command_line_leaves_the_newer_operator(own, monkeypatch):
     file = own.cli.folder / "older.yaml"
     file.write_text(own.cli("gen", "--self-managed").out)
@@ -223,10 +357,56 @@ def test_a_crashing_application_does_not_end_self_management(own, monkeypatch):
 
 
 def test_a_worker_that_is_down_does_not_end_it(own):
-    assert own.cli("run", "--nodes", "10.0.0.12").code == 0
-    own.environment.power_off(own.machines["b"])
-    own.pass_time(120)
+    lose_worker(own)
     comes_back(own, code=3)
+
+
+def is_handed_over_at_once(own):
+    assert own.cli("take-back").code == 0
+    done = own.cli("retry", "--timeout", "5m")
+    assert (is_managed_inside(own), "the operator goes on" in done.err) == (True, True), done.err
+
+
+@pytest.mark.thorough
+def test_a_change_that_waits_for_a_worker_is_left_to_the_operator(own):
+    lose_worker(own)
+    own.patch({"spec": {"kubeadm": {"kubelet": {"maxPods": 100}}}})
+    own.pass_time(300)
+    is_handed_over_at_once(own)
+
+
+def test_a_new_worker_that_does_not_answer_is_left_to_the_operator(own):
+    own.patch([{"op": "add", "path": "/spec/hosts/-", "value": SILENT_WORKER}])
+    own.pass_time(60)
+    is_handed_over_at_once(own)
+
+
+@pytest.mark.thorough
+def test_a_command_hands_the_cluster_over_when_its_time_is_up(own):
+    own.patch([{"op": "add", "path": "/spec/hosts/-", "value": SILENT_WORKER}])
+    assert own.cli("take-back").code == 0
+    done = own.cli("retry", "--timeout", "45s")
+    own.pass_time(30)
+    assert (done.code, "the same command again" in done.err, is_managed_inside(own)) == (1, True, True), done.err
+
+
+@pytest.mark.thorough
+def test_a_request_that_waits_for_a_worker_goes_to_the_operator(own):
+    lose_worker(own)
+    assert own.cli("take-back").code == 0
+    done = own.cli("rotate-authorities", "--yes", "--timeout", "5m")
+    assert (is_managed_inside(own), "sealcluster.io/rotate-authorities" in own.body["metadata"]["annotations"]) == (True, True), done.err
+
+
+@pytest.mark.thorough
+def test_the_wait_for_the_operator_ends_with_the_timeout(own):
+    own.run(
+        KubeClient(own.kube).create(DEPLOYMENTS, add_ons.with_metadata(deployment(0), namespace=OPERATOR_NAMESPACE), OPERATOR_NAMESPACE)
+    )
+    assert own.cli("take-back").code == 0
+    began = own.environment.now()
+    assert "was scaled to zero" in own.cli("retry", "--timeout", "30s").err
+    assert own.environment.now() - began < 120
 
 
 def test_an_operator_that_crashes_does_not_get_the_cluster_and_the_command_says_so(own):
@@ -335,6 +515,23 @@ def test_the_end_of_self_management_takes_the_keys_out(own):
     assert (done.code, "Secret default-ssh" in done.err, "Secret login" in done.err) == (0, True, True), done.err
     assert (secrets(own), own.kube.store.listed("sealclusters", None)) == ({"login"}, [])
     assert ("already manages" in own.cli("take-back").err, own.cli("retry").code) == (True, 0)
+
+
+@pytest.mark.thorough
+def test_the_keys_go_also_if_the_command_runs_out_of_time(own):
+    lose_worker(own)
+    assert own.cli("take-back").code == 0
+    done = own.cli("edit", "--timeout", "5m", stdin="y\n", env={"VISUAL": "sed -i 's/enabled: true/enabled: false/'"})
+    assert (done.code, "no longer manages itself" in done.err, secrets(own)) == (1, True, set()), done.err
+
+
+def test_a_cluster_that_is_given_up_says_how_its_keys_go(own):
+    assert own.cli("take-back").code == 0
+    file = manifest_file(own)
+    done = own.cli("delete", "--retain", "--yes")
+    assert (done.code, "the SSH credentials of default and its records stay" in done.err) == (0, True), done.err
+    file.write_text(file.read_text().replace("enabled: true", "enabled: false"))
+    assert (own.cli("apply", "-f", str(file)).code, secrets(own)) == (0, set())
 
 
 def test_keys_that_another_cluster_uses_stay_with_a_warning(own):

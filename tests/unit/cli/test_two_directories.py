@@ -1,8 +1,10 @@
-"""Random scenarios for a cluster that manages itself: two state directories, kubectl, outages, take-backs and handovers.
+"""Random scenarios for a cluster that manages itself: two state directories, kubectl, outages, a worker that goes down, restores,
+take-backs and handovers.
 
 `SEALCLUSTER_SEEDS=FIRST:COUNT` chooses other seeds, as `make sim-managers` does.
 """
 
+import copy
 import os
 import random
 import shutil
@@ -11,7 +13,7 @@ import pytest
 import yaml
 
 from .own_cluster import OwnCluster
-from .test_take_back import break_api_server, host_has, is_managed_inside, set_password, use_registry
+from .test_take_back import break_api_server, host_has, is_managed_inside, secrets, set_password, use_registry
 
 pytestmark = pytest.mark.scenarios
 
@@ -30,11 +32,15 @@ class Scenario:
         """By what was changed: the last value that was accepted, and the length of `log` before."""
         self.log = []
         self.changes = 0
+        self.snapshot = self.objects = None
+        self.is_worker_down = self.has_rotated = False
 
     def begin(self):
-        assert self.cli.run("--self-managed").code == 0
+        assert self.cli.run("--self-managed", nodes="10.0.0.12").code == 0
         self.own.patch([{"op": "add", "path": "/spec/hosts/0/labels", "value": {"shared": "v0"}}])
         use_registry(self.own, "v0")
+        self.snapshot = self.own.take_snapshot()
+        self.objects, self.own.snapshot = self.own.snapshot, None
         self.cli("status")
         shutil.copytree(*self.directories)
 
@@ -51,13 +57,25 @@ class Scenario:
             self.take_back,
             self.take_back,
             self.retry,
+            self.restore,
+            self.switch_worker,
         )
         self.chance.choice(steps)()
         self.own.pass_time(self.chance.choice((0, 5, 60, 400)))
+        self.check_password()
+
+    def check_password(self):
+        """The first password, which the snapshot has, never comes back to the host."""
+        assert not (self.has_rotated and host_has(self.own, "v0")), self.story()
+        self.has_rotated = not host_has(self.own, "v0")
+
+    def password(self):
+        return self.own.secret("login", "password") if "login" in secrets(self.own) else None
 
     def command(self, *words, interrupted=False, **how):
         self.own.environment.interrupt_after = self.chance.uniform(0.5, 8) if interrupted else None
-        done = self.cli(*words, **how)
+        may_wait_for_ever = self.is_worker_down and words[0] not in ("status", "take-back")
+        done = self.cli(*words, *(("--timeout", "4m") if may_wait_for_ever else ()), **how)
         self.own.environment.interrupt_after = None
         self.log += [f"$ {self.cli.state.name}: {' '.join(words)} ({done.code})", *done.err.splitlines()]
         return done
@@ -102,7 +120,7 @@ class Scenario:
         self.command("apply", "-f", str(file), interrupted=self.chance.random() < 0.4)
         self.log.append(f"(that was password={value})")
         stored = self.cli.state / "default/secrets/login.json"
-        if (stored.exists() and f'"{value}"' in stored.read_text()) or self.own.secret("login", "password") == value:
+        if (stored.exists() and f'"{value}"' in stored.read_text()) or self.password() == value:
             self.accepted[PASSWORD] = value, since
 
     def outage(self):
@@ -116,12 +134,37 @@ class Scenario:
         self.own.environment.power_off(self.own.machines["a"])
         self.own.pass_time(30)
         self.take_back()
+        self.switch_on("a")
 
-        async def switch_on():
-            self.own.model.power_on(self.own.machines["a"])
+    def switch_on(self, name):
+        async def work():
+            self.own.model.power_on(self.own.machines[name])
 
-        self.own.run(switch_on())
+        self.own.run(work())
         self.own.pass_time(200)
+
+    def switch_worker(self):
+        self.is_worker_down = not self.is_worker_down
+        self.log.append(f"$ the worker is {'down' if self.is_worker_down else 'back'}")
+        if self.is_worker_down:
+            self.own.environment.power_off(self.own.machines["b"])
+        else:
+            self.switch_on("b")
+
+    def restore(self):
+        if self.chance.random() < 0.5 and not self.own.kube.down:
+            self.log.append("$ outage")
+            break_api_server(self.own)
+        was_down = self.own.kube.down
+        self.take_back()
+        self.own.snapshot = copy.deepcopy(self.objects)
+        self.command("restore", "--snapshot", self.snapshot, "--yes")
+        self.own.pass_time(200)
+        self.check_password()
+        for what in self.undone_without_a_word() if was_down else ():  # only etcd had it, and the command says that this is lost
+            del self.accepted[what]
+        if self.password() is None:
+            self.rotate()
 
     def take_back(self):
         assert self.command("take-back").code == 0, self.story()
@@ -132,6 +175,8 @@ class Scenario:
 
     def end(self):
         """Each person follows the manual once more."""
+        if self.is_worker_down:
+            self.switch_worker()
         for directory in self.chance.sample(self.directories, 2):
             self.cli.state = directory
             self.take_back()
@@ -142,7 +187,7 @@ class Scenario:
         return found[0]["spec"]["hosts"][0]["labels"] if found else {}
 
     def undone_without_a_word(self):
-        present = {f"{LABELS}.{key}": value for key, value in self.labels().items()} | {PASSWORD: self.own.secret("login", "password")}
+        present = {f"{LABELS}.{key}": value for key, value in self.labels().items()} | {PASSWORD: self.password()}
         undone = (what for what, (value, _) in self.accepted.items() if present.get(what) != value)
         return [what for what in undone if not any("replaces" in line and what in line for line in self.log[self.accepted[what][1] :])]
 
@@ -154,13 +199,14 @@ class Scenario:
 def test_no_accepted_change_is_undone_without_a_word_and_one_manager_is_left(cli, monkeypatch, seed):
     monkeypatch.setenv("SEALCLUSTER_MIRROR", "https://mirror.invalid")  # that of all tests is local, and the model asks none
     own = OwnCluster(cli)
-    own.machines = cli.machines("a")
+    own.machines = cli.machines("a", "b")
     scenario = Scenario(own, seed)
     try:
         scenario.begin()
         for _ in range(12):
             scenario.step()
         scenario.end()
+        scenario.check_password()
         assert scenario.undone_without_a_word() == [], scenario.story()
         assert scenario.labels().items() <= own.nodes()["default-m1"].labels.items()
         assert host_has(own, own.secret("login", "password"))

@@ -22,9 +22,10 @@ from sealcluster.cli.options import (
     refuse_options,
 )
 from sealcluster.cli.reconcile import delete_cluster
-from sealcluster.cli.state import cluster_lock
+from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
+from sealcluster.rules.handover import warning_of_retain
 
 
 def delete(
@@ -55,6 +56,8 @@ def delete(
         raise invalid_spec(f"deleting {records.name}: its hosts are already being cleaned", "finish the deletion with --reset")
     if policy is DeletionPolicy.RETAIN:
         refuse_options("the hosts stay as they are", given_options(login, registries, wait), "leave it out, or pass --reset")
+        if handover.leaves_keys(records.directory, manager.state()):
+            print_message(*warning_of_retain(applied.name))
     state = manager.state() if policy is DeletionPolicy.RESET else None
     if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
         refusal = reset_refused_problem() if state.converted else undo_refused_problem()

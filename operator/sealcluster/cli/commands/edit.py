@@ -21,7 +21,7 @@ from sealcluster.cli.inspect import observe
 from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, WaitOptions
 from sealcluster.cli.output import plan_table
-from sealcluster.cli.reconcile import generation, validate_request
+from sealcluster.cli.reconcile import generation, previewed, validate_request
 from sealcluster.cli.session import acknowledge, annotated
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import Records, to_manifest, to_yaml
@@ -111,6 +111,7 @@ def _read(context: Context, records: Records, applied: SealCluster, file: Path) 
 
 
 def _show_plan(context: Context, records: Records, applied: SealCluster, request: Request, wait: WaitOptions) -> None:
+    request = previewed(context, records, request, request.hosts)
     lost = acknowledge(request.cluster.metadata.annotations, wait.lost_hosts) if wait.lost_hosts else {}
     show(plan_table.lines(observe(context, replace(request, cluster=annotated(request.cluster, lost)), previews=True)))
     state, _ = context.environment.run(records.management.load_state())

@@ -35,6 +35,11 @@ class Request:
     draft: Draft | None = field(default=None, repr=False)
     """For `run`: what the SealCluster was derived from."""
 
+    @property
+    def hosts(self) -> list[str]:
+        """The names of the hosts that it lists."""
+        return [str(host.name) for host in self.cluster.spec.hosts]
+
 
 def refuse_wrong_types(context: Context, cluster: SealCluster) -> None:
     """Raises InvalidSealCluster for values that kubeadm cannot read, unless the running cluster has their document already."""

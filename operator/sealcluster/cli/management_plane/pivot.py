@@ -34,7 +34,7 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     """
     namespace = management.namespace or selected_namespace(management)
     state, _ = context.environment.run(records.management.load_state())
-    refuse_pivot(cluster, state, str(records.directory / "cluster.yaml"))
+    refuse_pivot(cluster, state, str(records.directory / "cluster.yaml"), is_taken_back=handover.leaves_keys(records.directory, state))
 
     async def work() -> tuple[Destination, tuple[Piece, ...]]:
         async with context.environment.management_client(management.kubeconfig, management.context) as client:
@@ -62,7 +62,7 @@ async def transfer(
     if before is not None and (before.server, before.namespace) != (destination.server, destination.namespace):
         raise invalid_spec(
             f"handing over {cluster.name} to {destination}: it was handed over to {before}",
-            f"first run `sealcluster take-back {cluster.name}`" if before.inside else "manage it there",
+            f"first run `sealcluster take-back {cluster.name}`, and end self-management" if before.inside else "manage it there",
         )
     state, version = await records.management.load_state()
     assert state is not None  # the callers have checked it

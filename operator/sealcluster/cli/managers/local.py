@@ -16,7 +16,7 @@ from sealcluster.cli.managers.base import Look, Manager, Plan, T, Wish
 from sealcluster.cli.options import Format, LoginOptions, RegistryOptions, WaitOptions, refuse_options
 from sealcluster.cli.output import failure_details
 from sealcluster.cli.output.status_tree import StatusView
-from sealcluster.cli.reconcile import apply_request, converge_annotated, delete_cluster, generation, validate_request
+from sealcluster.cli.reconcile import apply_request, converge_annotated, delete_cluster, generation, previewed, validate_request
 from sealcluster.cli.session import annotated, desired_of, holder_identity, run_to_end
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records, to_manifest
@@ -109,7 +109,8 @@ class LocalManager(Manager):
     def _subject(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> Subject:
         if request is not None:
             validate_request(self.context, self.records, self.records.applied_if_readable(), request.cluster)
-        return from_records(self.context, request or Request(self.cluster(), login=login, registries=registries))
+        wanted = request or Request(self.cluster(), login=login, registries=registries)
+        return from_records(self.context, previewed(self.context, self.records, wanted, request.hosts if request else ()))
 
     def preflight(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> StoredReport:
         report = self.context.environment.run(checks_of(self.context, self._subject(request, login, registries)))

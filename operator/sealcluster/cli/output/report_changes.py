@@ -13,8 +13,9 @@ from sealcluster.cli.input.pod_network import missing_network
 from sealcluster.cli.output.preflight_warnings import PreflightWarnings
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.core.host_view import HostView
-from sealcluster.core.plan import Problem, host_of_queue
+from sealcluster.core.plan import host_of_queue
 from sealcluster.engine import Report
+from sealcluster.engine.command_end import last_output
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.host_removal import differences
 from sealcluster.status.outcome import cause_of, is_ready
@@ -194,13 +195,6 @@ def waiting_for(report: Report) -> str:
     if cause:
         return cause.message
     return "" if report.ready or report.released else report.conditions[ConditionType.READY].message
-
-
-def last_output(report: Report, problem: Problem, count: int) -> list[str]:
-    """Returns the last lines that the failed step printed."""
-    failures = report.view.failures.values()  # their problems lack the remedy that the report takes from the catalogue
-    failure = next((f for f in failures if replace(f.problem, remedy=problem.remedy) == problem), None)
-    return failure.output.rstrip().splitlines()[-count:] if failure else []
 
 
 def _trusted_on_first_use(report: Report, host: HostView) -> bool:

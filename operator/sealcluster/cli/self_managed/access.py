@@ -9,12 +9,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
 
-from sealcluster.api import (
-    InvalidSealCluster,
-    SealCluster,
-    SealClusterStatus,
-    parse,
-)
+from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, parse
 from sealcluster.api.built_in import OPERATOR
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context
@@ -32,14 +27,15 @@ from sealcluster.core.key_files import KEY_FILES
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay
 from sealcluster.core.presence import Presence, absent, unknown
-from sealcluster.core.records_copy import RecordsCopy
-from sealcluster.core.sides import OF_THE_OPERATOR, OF_THIS_COMPUTER
+from sealcluster.core.records_copy import NewerFormat, RecordsCopy
+from sealcluster.core.sides import OF_THIS_COMPUTER, local_form
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import Report, lost_records
 from sealcluster.engine.connections import FirstHostKeys, target
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.own_records import LaterRelease
 from sealcluster.kube.pivot import resource_of
 from sealcluster.kube.presence import PresenceReader, by_deployment, lease_of
 from sealcluster.kube.resources import SEALCLUSTERS
@@ -60,6 +56,8 @@ class OwnCluster:
         self._status: SealClusterStatus | None = None
         self._login = records.secret(secret_name(self.cluster))
         self._presence = PresenceReader(now)
+        self.later_release: LaterRelease | None = None
+        """Set if a host has records that this release cannot read, and that are not older than ours. Only readers may go on then."""
 
     async def connect(self) -> KubeClient:
         """Returns a client for the cluster's API. Raises TransientError if no API server answers.
@@ -122,13 +120,12 @@ class OwnCluster:
                 reason=Reason.NEEDS_COMMAND_LINE,
                 remedy=_way_back(self.name),
             )
-        self.cluster, self.state, self.pki = _local_form(body, state), state, pki
+        self.cluster, self.state, self.pki = local_form(body, state), state, pki
         self._kubeconfig = await there.load_kubeconfig()
         self._status = SealClusterStatus.model_validate(body.get("status") or {})
         for kind, name in self.cluster.spec.referenced_objects():
             if (found := await client.find(resource_of(kind), name, OPERATOR_NAMESPACE)) is not None:
-                data = secret_data.decode({"kind": kind, **found})
-                self._texts[kind, name] = {key: text.decode(errors="replace") for key, text in data.items() if key not in OF_THIS_COMPUTER}
+                self._texts[kind, name] = secret_data.shared_texts(kind, found)
         return body
 
     async def store(self) -> None:
@@ -201,19 +198,14 @@ class OwnCluster:
             pki = lost_records.keys_in(files, copy.registry_password, ports.certs.succeeds)
             ports.certs.verify(pki)
             return (parse(copy.cluster), copy.state, pki) if copy.state.cluster_id == self.state.cluster_id else None
+        except NewerFormat:
+            self.later_release = LaterRelease(self.name, f"the format of the records on {host.name}")
+        except InvalidSealCluster as error:
+            if copy.state.current_generation.number >= self.state.current_generation.number:
+                self.later_release = LaterRelease(self.name, error.errors[0])
         except (SealError, ValueError) as error:
             log.info("reading the copy of the records on %s: %s", host.name, error)
-            return None
-
-
-def _local_form(body: Body, state: StateRecord) -> SealCluster:
-    """Returns the SealCluster without what only its API server and its operator need. An unreadable spec gives way to the one in force."""
-    metadata = {key: body["metadata"][key] for key in ("name", "labels", "generation") if key in body["metadata"]}
-    metadata["annotations"] = {key: text for key, text in (body["metadata"].get("annotations") or {}).items() if key not in OF_THE_OPERATOR}
-    try:
-        return parse({**body, "metadata": metadata, "status": {}})
-    except InvalidSealCluster:
-        return parse({**body, "metadata": metadata, "spec": state.accepted, "status": {}})
+        return None
 
 
 @asynccontextmanager

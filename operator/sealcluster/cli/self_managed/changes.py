@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import Any
+from collections.abc import Callable
 
 from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, InvalidSealCluster, parse
 from sealcluster.cli.context import Context
@@ -11,7 +10,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.own_operator import needs_supply
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane.pivot import for_operator, texts_for_operator
-from sealcluster.cli.managers.operator import Body, retry_annotation, with_lost
+from sealcluster.cli.managers.operator import retry_annotation, with_lost
 from sealcluster.cli.options import WaitOptions
 from sealcluster.cli.self_managed.access import own_cluster
 from sealcluster.cli.session import desired_of, holder_identity
@@ -22,6 +21,7 @@ from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.plan import Problem
 from sealcluster.engine import Engine
 from sealcluster.kube.errors import Conflict
+from sealcluster.kube.own_records import metadata_patch
 from sealcluster.kube.pivot import put_text, resource_of
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.read_only import ReadOnlyManagement
@@ -48,7 +48,7 @@ def change(context: Context, records: Records, request: Request, wait: WaitOptio
             in_force = parse({**for_operator(before), "spec": own.state.accepted}).spec
             if problems := list(refused_inside(own.name, in_force, wanted.spec, own.state)):
                 raise InvalidSealCluster(problems)
-            patch = _metadata_patch(body, with_lost(annotations | asked, body, wait), labels)
+            patch = metadata_patch(body, with_lost(annotations | asked, body, wait), labels)
             if parse(for_operator(wanted)).spec != own.cluster.spec:  # the same spec with its defaults written out would count as a change
                 patch.append({"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]})
             for (kind, name), (data, given) in texts_for_operator(records, wanted, request.referenced).items():
@@ -80,16 +80,6 @@ def _supply(context: Context, records: Records, request: Request) -> str:
     for problem in problems:
         print_message(f"warning: {problem.message}", problem.remedy)
     return supplied_text(supplied)
-
-
-def _metadata_patch(body: Body, annotations: Mapping[str, str | None], labels: Mapping[str, str | None]) -> list[dict[str, Any]]:
-    """Returns a JSON patch that fails if somebody else has changed the spec. None removes an annotation or a label."""
-    metadata = body["metadata"]
-    patch = [{"op": "test", "path": "/metadata/generation", "value": metadata["generation"]}]
-    for field, changes in (("annotations", annotations), ("labels", labels)):
-        values = {key: text for key, text in {**(metadata.get(field) or {}), **changes}.items() if text is not None}
-        patch.append({"op": "add", "path": f"/metadata/{field}", "value": values})
-    return patch
 
 
 def _changed_meanwhile(name: str) -> TransientError:

@@ -14,6 +14,8 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.state import cluster_lock, private_files
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.presence import Presence, absent
+from sealcluster.core.state import StateRecord
+from sealcluster.rules.handover import may_have_records_inside
 from sealcluster.rules.newer_side import Base
 from sealcluster.rules.self_management import command_line_remedy, operator_entry
 from sealcluster.status.display import Audience
@@ -84,6 +86,16 @@ def is_inside(directory: Path) -> bool:
     """Returns True if the operator inside the cluster has got it completely."""
     destination = load(directory)
     return destination is not None and destination.inside and destination.complete
+
+
+def is_taken_back(directory: Path) -> bool:
+    """Returns True if the command line manages a cluster that has, or may have, records inside it."""
+    return load(directory) is None and load_base(directory) is not None
+
+
+def leaves_keys(directory: Path, state: StateRecord | None) -> bool:
+    """Like `is_taken_back`, but also True for records that were never compared with the cluster, as after `recover`."""
+    return load(directory) is None and may_have_records_inside(state, has_base=load_base(directory) is not None)
 
 
 def refuse(directory: Path, doing: str, command: str = "the same command") -> None:

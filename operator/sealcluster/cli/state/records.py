@@ -105,6 +105,10 @@ class Records:
             log.warning("ignoring the unreadable file %s: %s", self.directory / _BEFORE_RUN, error)
             return None
 
+    def is_new(self) -> bool:
+        """Returns True while the cluster's first `run` is unfinished."""
+        return self.before_run(self.require_applied()) == {}
+
     def store_before_run(self, applied: SealCluster, spec: Mapping[str, Any]) -> None:
         """Stores what `before_run` returns."""
         private_files.write(self.directory / _BEFORE_RUN, json.dumps({"generation": applied.metadata.generation, "spec": spec}).encode())

@@ -1,0 +1,92 @@
+"""When a command that runs the engine has ended, and what it says then. Pure."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from sealcluster.api import validate_change
+from sealcluster.api.conditions import ConditionType
+from sealcluster.api.field_errors import FieldError
+from sealcluster.api.remedies import ManagedBy
+from sealcluster.core.host_view import HostView
+from sealcluster.core.plan import Problem
+from sealcluster.core.view import ClusterView
+from sealcluster.engine.lost_records import former_cluster
+from sealcluster.phases.backups import saving_keys
+from sealcluster.phases.distribute_registry import copying
+from sealcluster.phases.keep_images import storing_images
+from sealcluster.phases.prune_registry import pruning
+from sealcluster.rules.handover import can_leave_to_operator, waits_only_for_workers
+from sealcluster.status.display import Audience
+from sealcluster.status.report import Report
+
+LAST_LINES = 20
+"""Lines of a failed step's output with which a command ends."""
+AFTER_STOP = Audience(ManagedBy.COMMAND_LINE, resume="the command again")
+
+
+def is_finished(report: Report, *, is_new: bool = False) -> bool:
+    """Returns True if the command has nothing left to wait for. `is_new`: the cluster's first `run` is unfinished."""
+    if report.view.deleting:
+        return report.released or _needs_user(report)
+    if former_cluster(report.view) is not None:
+        return True
+    tends_registry = report.ready and (copying(report.view) or storing_images(report.view) or pruning(report.view))
+    if saving_keys(report.view) or tends_registry:
+        return False
+    only_waits = report.assessment.applied and report.assessment.working is None
+    is_held_up = not (is_new or report.running) and waits_only_for_workers(report.view, report.plans, report.problems)
+    if (only_waits or is_held_up) and can_leave_to_operator(report.view, report.plans):  # that waits for hosts as long as it takes
+        return True
+    return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
+
+
+def immutable_changes(report: Report) -> list[FieldError]:
+    """Returns the changes that a running cluster cannot take. They occur if the spec was changed while `kubeadm init` already ran."""
+    view = report.view
+    return validate_change(view.state.made_from, view.spec) if view.initialized and not view.deleting else []
+
+
+def _needs_user(report: Report) -> bool:
+    return not report.running and (report.blocked or report.assessment.paused)
+
+
+def how_to_clean(view: ClusterView) -> str:
+    """Returns what to do about hosts that the deleted records did not cover; empty if there are none."""
+    host = next((h for h in view.control_plane if h.claimed), None)
+    return "" if host is None else f"if the records of that cluster are lost, get them back, then delete it: {_recover_command(view, host)}"
+
+
+def _recover_command(view: ClusterView, host: HostView) -> str:
+    name = "" if view.name == "default" else f" --name {view.name}"
+    port = f":{host.spec.port}" if host.spec is not None and host.spec.port else ""
+    return f"sealcluster recover --from-host {host.address}{port}{name}"
+
+
+def why_stopped(report: Report) -> tuple[str, str, list[str]]:
+    """Returns the message, the remedy and the failed step's last lines for a command that ended before the cluster was Ready."""
+    for error in immutable_changes(report):
+        return f"stopped: {error}", "apply the manifest without this change", []
+    if (host := former_cluster(report.view)) is not None:
+        text = (
+            f"stopped: {host.name} ({host.address}) belongs to another SealCluster, or to one whose records are lost; nothing was changed"
+        )
+        return text, f"choose other machines or, if the records are lost, get them back: {_recover_command(report.view, host)}", []
+    if report.assessment.paused:
+        return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
+    first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)
+    if first is None:
+        remedy = "`sealcluster status` shows more; when the cause is gone, run the same command again"
+        message, fault = report.conditions[ConditionType.READY].message, report.view.network.fault
+        cause = f"; the pod network: {fault}" if fault and fault not in message else ""
+        return f"stopped: {message}{cause}", remedy, []
+    more = sum(p.terminal for p in report.problems) - 1
+    others = f" (and {more} more problem{'s' if more != 1 else ''}: see `sealcluster status`)" if more else ""
+    return f"stopped: {first.message}{others}", AFTER_STOP.remedy(first.reason, first.remedy), last_output(report, first, LAST_LINES)
+
+
+def last_output(report: Report, problem: Problem, count: int) -> list[str]:
+    """Returns the last lines that the failed step printed."""
+    failures = report.view.failures.values()  # their problems lack the remedy that the report takes from the catalogue
+    failure = next((f for f in failures if replace(f.problem, remedy=problem.remedy) == problem), None)
+    return failure.output.rstrip().splitlines()[-count:] if failure else []
