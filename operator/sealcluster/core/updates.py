@@ -22,7 +22,7 @@ from sealcluster.core.journal_steps import (
     UPGRADE_JOB,
 )
 from sealcluster.core.observed_cluster import ObservedCluster
-from sealcluster.core.ops import File
+from sealcluster.core.ops import KUBELET_REFUSED, File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 
 
@@ -95,6 +95,13 @@ class Updates:
             if lost or not self._is_configured(host, host.facts, joined_with):
                 found.add(host.name)
         return frozenset(found)
+
+    @cached_property
+    def refusing_kubelets(self) -> tuple[HostView, ...]:
+        """Unconfigured hosts of the spec whose kubelet has refused the settings that it tried last. Those in maintenance are left out."""
+        hosts = (host for host in self.view.desired if host.name in self.unconfigured and not host.maintenance)
+        entries = ((host, host.facts.journal.get(SETTINGS_JOB)) for host in hosts if host.facts is not None)
+        return tuple(host for host, entry in entries if entry is not None and entry.rc == KUBELET_REFUSED)
 
     @cached_property
     def narrowing_settings(self) -> dict[str, list[str]]:

@@ -123,7 +123,7 @@ class Engine:
             self._was_retried = True
             self._observer.retried_at = self._ports.clock.now()
         if _causes_of_retry(old) != _causes_of_retry(desired):
-            self._observer.reset_backoff()
+            self._observer.reset_backoff(keep_refusals=desired.retry == old.retry and not desired.deleting)
         self._changed.set()
 
     def wake(self) -> None:

@@ -13,7 +13,7 @@ from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
-from sealcluster.core.plan import CONNECT, Problem
+from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
@@ -25,6 +25,7 @@ from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.observations import Observation
 from sealcluster.engine.observed_certificates import check_host_certificates
 from sealcluster.rules.missing_inputs import text_problems
+from sealcluster.rules.rollout.refusals import has_refused, is_refusal
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -51,14 +52,29 @@ class Observer(Knowledge):
         self._probes = ClusterProbes(self)
         self._observe_nodes = Coalesced(self._observe_cluster)
 
-    def reset_backoff(self) -> None:
-        """Make everything that has failed due for a retry now, after a change or at a person's request."""
+    def reset_backoff(self, *, keep_refusals: bool = False) -> None:
+        """Make everything that has failed due for a retry now, after a change or at a person's request.
+
+        With `keep_refusals`, a host does not try the same settings again that it has refused: each try stops a part of it.
+        """
         self.secrets.forget()
+        kept = self._standing_refusals() if keep_refusals else {}
         self.failures.clear()
+        self.failures.update(kept)
         self._probes.forget()
         for observation in self.observations.values():
             observation.retry_at = 0.0
             observation.failures = 0
+
+    def _standing_refusals(self) -> dict[str, Failure]:
+        """Return the failures of the hosts that have refused the settings which the spec still gives them."""
+        refusals = {key: failure for key, failure in self.failures.items() if is_refusal(failure)}
+        if not refusals:
+            return {}
+        hosts = {failure.problem.host for failure in refusals.values()}
+        view = self.view({}, tuple(name for name in self.names() if name in hosts))
+        refusing = {name for name, host in view.hosts.items() if has_refused(view, host)}
+        return {key: failure for key, failure in refusals.items() if failure.problem.host in refusing}
 
     @property
     def fence(self) -> Fence:

@@ -21,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.disruption import backing_off, reason_not_to_disrupt
 from sealcluster.rules.etcd.health import CORRUPT, FULL, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
-from sealcluster.rules.etcd.quota import quota_with_room
+from sealcluster.rules.etcd.quota import interrupted_raises, quota_with_room
 from sealcluster.rules.etcd.snapshots import STARTUP_DELAY
 from sealcluster.rules.rollout.approval import closed_window, missing_approval
 
@@ -54,6 +54,9 @@ class EtcdSpace(Phase):
         """Plan the next step that makes room in etcd. While a member has corrupt data, only report that."""
         if alarms(view, CORRUPT):
             return PhasePlan(problems=(self._corruption_problem(view),))
+        if interrupted := interrupted_raises(view):
+            name, quota = min(interrupted.items())
+            return PhasePlan((Action(self.name, RAISE_QUOTA, name, why="that was interrupted", subject=str(quota), job=ETCD_QUOTA_JOB),))
         if alarms(view, NOSPACE):
             return self._plan_recovery(view)
         return self._plan_prevention(view)

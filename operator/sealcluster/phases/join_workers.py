@@ -17,6 +17,7 @@ from sealcluster.rules.join import must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
+from sealcluster.rules.rollout.refusals import reason_to_await_kubelet_settings
 
 JOIN = ActionType("join", "join the cluster", Stops.NOTHING)
 
@@ -59,7 +60,7 @@ class JoinWorkers(Phase):
             return None
         if not view.initialized or view.leader is None:
             return REACHABLE_API_SERVER
-        if change := waiting_for_cluster(view, host):
+        if change := waiting_for_cluster(view, host) or reason_to_await_kubelet_settings(view):
             return change
         if not bootstrapped(view, host):
             return waits.ITS_BOOTSTRAP

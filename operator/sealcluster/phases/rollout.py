@@ -26,14 +26,13 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import (
     ETCD_PATCH_JOB,
-    ETCD_QUOTA_JOB,
     INIT_SCRIPT,
     ROOTFS_FILES_JOB,
     SETTINGS_JOB,
     UPDATE_JOB,
     UPGRADE_JOB,
 )
-from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
+from sealcluster.core.ops import Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
 from sealcluster.core.state import MAINTENANCE
@@ -53,11 +52,11 @@ from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import cordoned, third_member
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
-from sealcluster.rules.etcd.quota import quota_too_low
+from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
 from sealcluster.rules.etcd.versions import missing_patches, needed_patch
 from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import has_trial, patches
-from sealcluster.rules.kubelet_settings import kubelet_has_refused, settings_error
+from sealcluster.rules.kubelet_settings import settings_error
 from sealcluster.rules.kubernetes_versions import (
     describe_versions_ahead,
     needs_kubeadm,
@@ -67,7 +66,7 @@ from sealcluster.rules.kubernetes_versions import (
     upgrade_interrupted,
 )
 from sealcluster.rules.local_volumes import keeps_its_pods
-from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
+from sealcluster.rules.names import REACHABLE_API_SERVER, never_ended, running_job
 from sealcluster.rules.preflight.checks import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout import flag_check
@@ -85,6 +84,7 @@ from sealcluster.rules.rollout.progress import (
     waits_for_update,
 )
 from sealcluster.rules.rollout.record import with_updates_recorded
+from sealcluster.rules.rollout.refusals import has_refused
 from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, UpdateQueue, reason_not_to_update, reason_to_await_registry, update_order
 from sealcluster.rules.running_spec import needs_running_spec
 
@@ -341,7 +341,7 @@ class Rollout(Phase):
             if _takes_pods_after_refusal(view, host):
                 # It does not wait for the Node to be Ready, because a command ends as soon as only a person can go on.
                 waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
-                yield Action(self.name, UNCORDON, host.name, why="its kubelet has its former settings again", waiting_for=waiting_for)
+                yield Action(self.name, UNCORDON, host.name, why="it has its former settings again", waiting_for=waiting_for)
         for name in unreachable:
             yield Action(self.name, UNCORDON, name, why=BEGUN, waiting_for=waits.ITS_ANSWER, watch=(name,))
 
@@ -370,7 +370,7 @@ class Rollout(Phase):
     def _configure_action(self, view: ClusterView, host: HostView, why: str, waiting_for: Wait | None = None) -> Action:
         """Return the action that applies the settings.
 
-        What the API server or the kubelet has refused is tried again only on request, because each try stops it.
+        What etcd, the API server or the kubelet has refused is tried again only on request, because each try stops it.
         """
         subject = ""
         if has_trial(view, host):
@@ -384,8 +384,7 @@ class Rollout(Phase):
             subject=subject,
             job=SETTINGS_JOB,
         )
-        failure = view.failures.get(action.key)
-        if failure is not None and failure.exit_code in (FILES_REFUSED, KUBELET_REFUSED):
+        if has_refused(view, host):
             return replace(action, waiting_for=waits.for_person("other settings, or a request to retry", host.name))
         return action
 
@@ -509,9 +508,9 @@ def _ends_an_update(view: ClusterView, action: Action) -> bool:
 
 
 def _takes_pods_after_refusal(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host is drained only for settings that its kubelet has refused. A person may take long to correct them."""
+    """Return True if the host is drained only for settings that it has refused. A person may take long to correct them."""
     is_drained = cordoned(view, host) or (host.entry is not None and bool(host.entry.drained))
-    if not is_drained or not needs_settings(view, host) or not kubelet_has_refused(view, host):
+    if not is_drained or not needs_settings(view, host) or not has_refused(view, host):
         return False
     return host.name not in view.updates.updating and reason_for_os_work(view, host) is None
 
@@ -566,7 +565,8 @@ def _kubeadm_is_about_to_run(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's update runs kubeadm, and no job of ours has left its static pods half changed."""
     if not needs_settings(view, host) and not needs_kubeadm(view, host):
         return False
-    return not upgrade_interrupted(host) and not running_job(host, ETCD_PATCH_JOB, ETCD_QUOTA_JOB)
+    is_half_changed = upgrade_interrupted(host) or never_ended(host, SETTINGS_JOB) or raise_unfinished(host)
+    return not is_half_changed and not running_job(host, ETCD_PATCH_JOB)
 
 
 def _missing_patch_directory(view: ClusterView, host: HostView) -> str | None:

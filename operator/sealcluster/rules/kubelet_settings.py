@@ -13,8 +13,7 @@ from functools import lru_cache
 from typing import Any
 
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import SETTINGS_JOB
-from sealcluster.core.ops import KUBELET_REFUSED, KubeletPatches
+from sealcluster.core.ops import KubeletPatches
 from sealcluster.core.paths import KUBEADM_PATCHES
 from sealcluster.core.view import ClusterView
 from sealcluster.readers import yaml_reader
@@ -83,12 +82,6 @@ def states_to_delete(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Return the files in the kubelet's directory with which it would not start under the spec's settings."""
     present = _present(host)
     return outdated_states(present, _wanted(view, host)) if present else ()
-
-
-def kubelet_has_refused(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host has returned to its former settings. An edit of the spec or a request to retry ends that."""
-    refusals = (failure for failure in view.failures.values() if failure.exit_code == KUBELET_REFUSED)
-    return any(failure.step == SETTINGS_JOB and failure.problem.host == host.name for failure in refusals)
 
 
 def kubelet_warnings(view: ClusterView) -> Iterator[str]:

@@ -52,6 +52,12 @@ def running_job(host: HostView, *steps: str) -> str | None:
     return None
 
 
+def never_ended(host: HostView, step: str) -> bool:
+    """Return True if the latest job of this step has started and has no result: it still runs, or a power cut has stopped it."""
+    entry = host.facts.journal.get(step) if host.facts is not None else None
+    return entry is not None and entry.state == "started"
+
+
 def digest_of(file: File) -> str:
     """Return the SHA-256 of the file's content, in the form in which the facts of a host report it."""
     return hashlib.sha256(file.content).hexdigest()

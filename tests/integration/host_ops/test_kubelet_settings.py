@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from sealcluster.core.ops import KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches
+from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches
 from sealcluster.core.ports import FactsQuery
 from sealcluster.rules.kubelet_capacity import CPU_STATE, FIELDS
 from sshkit.ops import ROOT, do, done
@@ -96,6 +96,27 @@ async def test_the_former_settings_outlast_an_interrupted_change(host):
     host.file("/power-cut").unlink()
     assert (await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))).rc == KUBELET_REFUSED
     assert host.file(CONFIG).read_text() == FORMER
+
+
+@pytest.mark.parametrize("was_upgraded", [False, True])
+async def test_the_kubelets_patches_are_taken_back_if_etcd_does_not_start(host, was_upgraded):
+    await done(host, KubeadmConfigure(ROOT, "m1", kubelet=KubeletPatches(own="former")))
+    if was_upgraded:
+        host.file(CONFIG).write_text(FORMER)
+        await done(host, KubeadmUpgrade(ROOT, "v1.35.2", "m1", settings_follow=True))
+    etcd = "    image: registry.k8s.io/etcd:3.5.21\n"
+    manifests = host.file("/etc/kubernetes/manifests")
+    manifests.mkdir(parents=True, exist_ok=True)
+    (manifests / "etcd.yaml").write_text(etcd)
+    (manifests / "kube-apiserver.yaml").write_text("    kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint: 127.0.0.1:6443\n")
+    (host.box.state / "manifests").mkdir(exist_ok=True)
+    host.box.tool("unshare", f"#!/bin/sh\nprintf '    - --heartbeat-interval=500\n{etcd}' >in/staged/etcd.yaml\n")
+    systemctl = (host.box.bin / "systemctl").read_text()
+    host.box.tool("systemctl", systemctl.replace("case $* in\n", "case $* in\n'start kubelet.service') exit 1 ;;\n", 1))
+    trial = b"apiVersion: kubeadm.k8s.io/v1beta4\n"
+    result = await do(host, KubeadmConfigure(ROOT, "m1", trial, trial=trial, kubelet=KubeletPatches(own="new")))
+    assert (result.rc, (await facts(host)).kubelet_patch) == (FILES_REFUSED, "former"), result.log
+    assert (host.box.state / "kubelet-former").exists() == was_upgraded, "only what an upgrade has replaced is still needed"
 
 
 async def test_a_kubelet_that_does_not_start_with_its_former_settings_either_is_no_refusal(host):

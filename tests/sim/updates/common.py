@@ -52,3 +52,15 @@ class Watch:
 
     def stop(self):
         self._task.cancel()
+
+
+def steps(sim):
+    """Returns the list to which each drain and each change of settings is added when it begins."""
+    found = []
+
+    def note(report):
+        running = (f"{action.type.name} {action.host}" for action in report.running.values() if action.type.name in ("drain", "configure"))
+        found.extend(step for step in running if step not in found[-1:])
+
+    sim.each.append(note)
+    return found

@@ -7,11 +7,12 @@ import pytest
 
 from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.cli.session import is_finished
+from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.state import StateRecord
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.warnings import warnings
 from sim.simulate import job_runs, rows, simulate
-from sim.updates.common import MINUTE, images, push
+from sim.updates.common import MINUTE, images, push, steps
 from simulator import specs
 from simulator.model import kubelet
 from simulator.model.programs import DROPPED_GATES
@@ -29,18 +30,6 @@ def cluster(shared=None, version="v1.34.4", names=NAMES, rollout=None, **own):
 
 def setting(sim, field):
     return {name: kubelet.settings(sim.machine(name)).get(field) for name in sim.nodes()}
-
-
-def steps(sim):
-    """Returns the list to which each drain and each change of settings is added when it begins."""
-    found = []
-
-    def note(report):
-        running = (f"{action.type.name} {action.host}" for action in report.running.values() if action.type.name in ("drain", "configure"))
-        found.extend(step for step in running if step not in found[-1:])
-
-    sim.each.append(note)
-    return found
 
 
 async def problem(sim, reason):
@@ -125,6 +114,59 @@ def test_a_host_that_joins_after_a_refusal_gets_the_former_settings():
         await asyncio.sleep(20 * MINUTE)
         assert setting(sim, "featureGates") == dict.fromkeys((*NAMES, "w3"))
         assert all(node.ready for node in sim.kube.nodes.values())
+
+    simulate(cluster(), scenario)
+
+
+def test_refused_settings_are_tried_again_on_request_and_not_for_an_unrelated_edit():
+    refused = {**STATIC, **REFUSED}
+    edited = cluster(rollout={"maxUnavailable": 2}, w1=refused)
+
+    async def scenario(sim):
+        await sim.settled()
+        taken = steps(sim)
+        sim.submit(cluster(w1=refused))
+        await problem(sim, "SettingsFailed")
+        await asyncio.sleep(5 * MINUTE)
+        sim.submit(edited)
+        await asyncio.sleep(10 * MINUTE)
+        assert taken == ["drain w1", "configure w1"]
+        assert (await problem(sim, "SettingsFailed")).host == "w1"
+        sim.submit(edited, retry="1")
+        await asyncio.sleep(10 * MINUTE)
+        assert taken == ["drain w1", "configure w1"] * 2
+
+    simulate(cluster(), scenario)
+
+
+@pytest.mark.thorough
+def test_no_worker_joins_while_the_cluster_stores_settings_that_a_kubelet_has_refused():
+    without_cpu = {"systemReserved": {"memory": "1Gi"}}  # the static policy does not start with that
+    more = {"names": (*NAMES, "w3"), "w1": without_cpu, "w3": without_cpu}
+
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster(STATIC, w1=without_cpu))
+        assert (await problem(sim, "SettingsFailed")).host == "w1"
+        assert "cpuManagerPolicy" in sim.kube.settings
+        sim.submit(cluster(STATIC, **more))
+        await asyncio.sleep(20 * MINUTE)
+        assert ("w3" in sim.nodes(), [p.message for p in sim.last.problems if p.host == "w3"]) == (False, [])
+        report = await sim.apply(cluster(**more))
+        assert report.view.hosts["w3"].facts.attempts(JOIN_JOB) == 1
+
+    simulate(cluster(w1=without_cpu), scenario)
+
+
+@pytest.mark.thorough
+def test_a_worker_joins_while_another_refuses_only_its_own_settings():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster(w1=REFUSED))
+        await problem(sim, "SettingsFailed")
+        sim.submit(cluster(names=(*NAMES, "w3"), w1=REFUSED))
+        await asyncio.sleep(10 * MINUTE)
+        assert sim.kube.nodes["w3"].ready
 
     simulate(cluster(), scenario)
 

@@ -491,6 +491,7 @@ async def _tune_etcd(run: Execution, flags: dict[str, str]) -> None:
         await run.spend(1.0)
         etcd_tuning.put(machine, former)
         await come_back(run, 90.0)
+        kubelet.cancel_change(machine)
         raise Failed(FILES_REFUSED, f"etcd keeps crashing (exit code 1): {refusal}")
     await come_back(run)
     etcd_tuning.keep_copy(machine)
@@ -514,6 +515,7 @@ async def _try_files(run: Execution, kube: ModelKube, config: bytes) -> None:
     machine.files.write(api_server_files.MANIFEST, former, 0o600)
     await come_back(run, 90.0)
     api_server_files.remove_unused(machine)
+    kubelet.cancel_change(machine)
     raise Failed(FILES_REFUSED, f'kube-apiserver keeps crashing (exit code 1): unknown field "{api_server_files.UNKNOWN_FIELD}"')
 
 

@@ -111,6 +111,13 @@ def begin_change(machine: Machine, states: tuple[str, ...]) -> None:
     machine.files.write(_STATES, " ".join(states).encode())
 
 
+def cancel_change(machine: Machine) -> None:
+    """Put the former patches back, and forget the former settings unless an earlier job has replaced them."""
+    _put_former_patches(machine)
+    if not machine.files.exists(_STORED) and machine.files.read(CONFIG) == machine.files.read(_KEPT[CONFIG]):
+        machine.files.remove(FORMER)
+
+
 def keep_stored(machine: Machine, kube: ModelKube) -> None:
     """Keep the settings that the cluster stores."""
     if not machine.files.exists(_STORED):
@@ -143,7 +150,11 @@ def _delete_states(machine: Machine) -> None:
         machine.files.remove(f"{KUBELET}/{file}")
 
 
+def _put_former_patches(machine: Machine) -> None:
+    put_patches(machine, KubeletPatches(machine.files.text(_KEPT[DEFAULTS_PATCH]), machine.files.text(_KEPT[OWN_PATCH])))
+
+
 def _put_former(machine: Machine) -> None:
     _delete_states(machine)
-    put_patches(machine, KubeletPatches(machine.files.text(_KEPT[DEFAULTS_PATCH]), machine.files.text(_KEPT[OWN_PATCH])))
+    _put_former_patches(machine)
     machine.files.write(CONFIG, machine.files.read(_KEPT[CONFIG]) or b"", machine.files.entries[CONFIG].mode)

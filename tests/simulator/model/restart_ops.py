@@ -69,13 +69,18 @@ async def patch_etcd(run: Execution, op: PatchEtcd) -> None:
 
 @simulates(RaiseEtcdQuota, seconds=(5.0, 20.0))
 async def raise_etcd_quota(run: Execution, op: RaiseEtcdQuota) -> None:
-    """Restart the control plane with another quota of etcd."""
+    """Restart the control plane with another quota of etcd. The manifest is copied at the job's end, which a power cut skips."""
     await come_back(run)
-    leave(run, etcd=True)
+    if etcd_tuning.of(run.machine).get(etcd_tuning.QUOTA) != str(op.quota):
+        leave(run, etcd=True)
     await run.spend(1.0)
     etcd_tuning.put(run.machine, {**etcd_tuning.of(run.machine), etcd_tuning.QUOTA: str(op.quota)})
+    try:
+        await come_back(run)
+    except Failed:
+        etcd_tuning.keep_copy(run.machine)
+        raise
     etcd_tuning.keep_copy(run.machine)
-    await come_back(run)
 
 
 @simulates(PrepareUpdate, seconds=(2.0, 12.0))

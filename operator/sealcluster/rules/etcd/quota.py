@@ -8,11 +8,14 @@ from collections.abc import Iterator
 from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import DEFAULT_QUOTA, EtcdDatabase
 from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import ETCD_QUOTA_JOB, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.drift_repair import edited_manifests
 from sealcluster.rules.etcd.health import FULL, MIB, answers, in_quorum
+from sealcluster.rules.names import never_ended, running_job
 
 
 def wanted_quota(view: ClusterView) -> int | None:
@@ -28,11 +31,40 @@ def quota_with_room(view: ClusterView, host: HostView, database: EtcdDatabase) -
     quota = wanted_quota(view)
     if quota is None or database.size >= FULL * quota:
         return None
-    if len(in_quorum(view)) < len(etcd_state(view).voters):  # to the gate, all members of a full etcd look as if they were down
+    if not _all_members_answer(view):
         return None
-    if host.foreign or host.name not in view.updates.unconfigured or "etcd.yaml" in edited_manifests(view, host):
+    if host.foreign or host.name not in view.updates.unconfigured or ETCD_MANIFEST in edited_manifests(view, host):
         return None
     return quota
+
+
+def _all_members_answer(view: ClusterView) -> bool:
+    """Return True if every voter reaches the quorum. To the gate, all members of a full etcd look as if they were down."""
+    return len(in_quorum(view)) >= len(etcd_state(view).voters)
+
+
+def raise_unfinished(host: HostView) -> bool:
+    """Return True if the job that raises the quota never ended, and kubeadm has not run since.
+
+    That job copies etcd's manifest at its end. Until then, the manifest looks as if somebody had edited it.
+    """
+    if host.facts is None or not never_ended(host, ETCD_QUOTA_JOB):
+        return False
+    return host.facts.after(ETCD_QUOTA_JOB, SETTINGS_JOB) and host.facts.after(ETCD_QUOTA_JOB, UPGRADE_JOB)
+
+
+def interrupted_raises(view: ClusterView) -> dict[str, int]:
+    """Return the members that run with the manifest of an interrupted job, with the quota that it has given them.
+
+    The job is repeated, which restarts nothing. Otherwise the next change of settings would first return to the former quota.
+    """
+    quotas = {}
+    for name, etcd in in_quorum(view).items():
+        host = view.hosts[name]
+        is_interrupted = raise_unfinished(host) and not running_job(host, ETCD_QUOTA_JOB)
+        if is_interrupted and etcd.database.quota and ETCD_MANIFEST in edited_manifests(view, host):
+            quotas[name] = etcd.database.quota
+    return quotas if quotas and _all_members_answer(view) else {}
 
 
 def quota_too_low(view: ClusterView, phase: str) -> Iterator[Problem]:

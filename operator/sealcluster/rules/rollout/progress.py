@@ -11,9 +11,15 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT, SETTINGS_JOB, UPDATE_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import cordoned
-from sealcluster.rules.kubelet_settings import fields_that_need_a_drain, kubelet_has_refused
+from sealcluster.rules.etcd.quota import quota_too_low
+from sealcluster.rules.kubelet_settings import fields_that_need_a_drain
 from sealcluster.rules.kubernetes_versions import next_intermediate
+from sealcluster.rules.names import never_ended, running_job
+from sealcluster.rules.rollout.approval import missing_approval
 from sealcluster.rules.rollout.operating_system import reason_for_os_work, task_due
+from sealcluster.rules.rollout.refusals import has_refused, has_tried_settings
+
+_PHASE = "rollout"
 
 
 def needs_drain(view: ClusterView, host: HostView) -> bool:
@@ -29,7 +35,7 @@ def needs_drain(view: ClusterView, host: HostView) -> bool:
 
 def narrowing_settings(view: ClusterView, host: HostView) -> list[str]:
     """Return the kubelet settings for which the host has to be drained. A host that has refused them takes pods until the next try."""
-    if not needs_settings(view, host) or kubelet_has_refused(view, host):
+    if not needs_settings(view, host) or has_refused(view, host):
         return []
     return fields_that_need_a_drain(view, host)
 
@@ -52,11 +58,21 @@ def update_begun(view: ClusterView, host: HostView) -> bool:
 
 
 def _is_being_configured(view: ClusterView, host: HostView) -> bool:
-    """Return True if the job that applies the spec's settings has started on the host, which still needs them."""
-    entry = host.facts.journal.get(SETTINGS_JOB) if host.facts is not None else None
-    if entry is None or entry.digest != view.updates.settings_of(host):
+    """Return True if the host still needs the spec's settings, and has begun a job for them or has one to repair."""
+    if not needs_settings(view, host) or not settings_stored(view, host):
         return False
-    return needs_settings(view, host) and settings_stored(view, host)
+    return has_tried_settings(view, host) or _repairs_interrupted_job(view, host)
+
+
+def _repairs_interrupted_job(view: ClusterView, host: HostView) -> bool:
+    """Return True if a job for other settings was interrupted on the host, and the spec's settings may follow it at once.
+
+    It may have left a kubelet, an etcd or an API server that does not start. Only the next job takes that back, so it cannot
+    wait for a healthy cluster.
+    """
+    if not never_ended(host, SETTINGS_JOB) or running_job(host, SETTINGS_JOB):
+        return False
+    return missing_approval(view, _PHASE) is None and not any(quota_too_low(view, _PHASE))
 
 
 def needs_settings(view: ClusterView, host: HostView) -> bool:

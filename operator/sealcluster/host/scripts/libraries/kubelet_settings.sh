@@ -46,9 +46,20 @@ delete_manager_states() {
 	done
 }
 
+put_former_kubelet_patches() {
+	rm -rf "$S/patches" && { [ ! -d "$former_kubelet/patches" ] || { cp -R -p "$former_kubelet/patches" "$S/" && flush_tree "$S/patches"; }; }
+}
+
+# Ends a change before kubeadm has written anything. The former settings are still needed if an upgrade or an interrupted job has replaced them.
+cancel_kubelet_change() {
+	[ -d "$former_kubelet" ] || return 0
+	put_former_kubelet_patches || fail "restoring the kubelet's settings failed: $(disk_usage "$S")"
+	[ -e "$former_kubelet/stored" ] || ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config" || forget_former_kubelet_settings
+}
+
 put_former_kubelet_config() {
 	delete_manager_states
-	rm -rf "$S/patches" && { [ ! -d "$former_kubelet/patches" ] || { cp -R -p "$former_kubelet/patches" "$S/" && flush_tree "$S/patches"; }; } &&
+	put_former_kubelet_patches &&
 		cp -p "$former_kubelet/config.yaml" "$kubelet_config.new" && sync "$kubelet_config.new" && mv "$kubelet_config.new" "$kubelet_config" ||
 		fail "restoring the kubelet's settings failed: $(disk_usage "$R/var/lib/kubelet")"
 }

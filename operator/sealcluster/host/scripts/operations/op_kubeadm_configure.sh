@@ -19,6 +19,7 @@ try_api_files() {
 	await_restart
 	remove_unused_api_files
 	[ "${crashed:-kube-apiserver}" = kube-apiserver ] || [ "$crashed" = "$tried" ] || exit 1
+	cancel_kubelet_change
 	exit 65
 }
 

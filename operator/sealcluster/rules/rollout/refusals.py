@@ -1,0 +1,58 @@
+"""Tell which hosts have refused new settings and returned to their former ones, and what waits for them."""
+
+from __future__ import annotations
+
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import SETTINGS_JOB
+from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED
+from sealcluster.core.plan import Failure
+from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.rules import waits
+
+_SHARED_KUBELET_SETTINGS = "spec.kubeadm.kubelet"
+
+
+def is_refusal(failure: Failure) -> bool:
+    """Return True if the host has returned to its former settings, because its kubelet, API server or etcd did not start."""
+    return failure.step == SETTINGS_JOB and failure.exit_code in (FILES_REFUSED, KUBELET_REFUSED)
+
+
+def has_refused(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has refused the spec's settings. Other settings for it, or a request to retry, end that."""
+    has_failed = any(is_refusal(failure) and failure.problem.host == host.name for failure in view.failures.values())
+    return has_failed and has_tried_settings(view, host)
+
+
+def has_tried_settings(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's latest job of settings was for those that the spec gives it now."""
+    entry = host.facts.journal.get(SETTINGS_JOB) if host.facts is not None else None
+    return entry is not None and entry.digest == view.updates.settings_of(host)
+
+
+def reason_to_await_kubelet_settings(view: ClusterView) -> Wait | None:
+    """Return what a worker's join waits for while the cluster stores settings that a kubelet has refused, or None.
+
+    The first control-plane host that accepts them stores them, and no other host takes that back. A kubelet that joins
+    has no former settings to return to. The journals tell of the refusal, so a new operator knows it too.
+    """
+    refusing = view.updates.refusing_kubelets
+    if not refusing:
+        return None
+    unconfigured = view.updates.unconfigured
+    serving = [host for host in view.control_plane if view.joined(host) and not host.maintenance]
+    is_stored = _shared_settings_changed(view) and any(host.name not in unconfigured for host in serving)
+    outdated = next((host.name for host in serving if host.name in unconfigured), None)
+    for host in refusing:
+        if has_tried_settings(view, host):
+            if is_stored:
+                return waits.for_step(f"{host.name} to accept the kubelet settings that the cluster stores", "rollout", host.name)
+        elif outdated is not None and not host.is_control_plane:  # the spec was corrected, and the cluster does not store that yet
+            return waits.update(outdated)
+    return None
+
+
+def _shared_settings_changed(view: ClusterView) -> bool:
+    """Return True if the spec has other settings for all kubelets than the last ones that every host has accepted."""
+    wanted = view.updates.spec_settings.get(_SHARED_KUBELET_SETTINGS)
+    return view.state.made_from.get(_SHARED_KUBELET_SETTINGS, wanted) != wanted
