@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import hashlib
 import posixpath
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.api_server import ADMISSION, AUTHENTICATION, FileType
 from sealcluster.api.conditions import Reason
 from sealcluster.api.registries import Place
+from sealcluster.api.remedies import KUBEADM_CLUSTER, worded
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.objects import printable
@@ -24,8 +25,13 @@ from sealcluster.readers import user_yaml
 
 _PROBED_PATHS = ("/healthz", "/livez", "/readyz")
 """Kubelets and load balancers request these without credentials."""
-_MOUNTED = ("/etc/kubernetes/pki", "/etc/ssl/certs", "/etc/pki", "/etc/ca-certificates", "/usr/share/ca-certificates")
+_MOUNTED = (
+    *("/etc/kubernetes/pki", "/etc/ssl/certs", "/etc/pki"),
+    *("/etc/ca-certificates", "/usr/share/ca-certificates", "/usr/local/share/ca-certificates"),
+)
 """Directories of the host that kubeadm mounts into the API server."""
+_DEFAULT_PLUGINS = ("PodSecurity", "ResourceQuota", "MutatingAdmissionWebhook", "ValidatingAdmissionWebhook")
+"""The admission plugins that take settings, and that run without being enabled."""
 
 
 def wanted_files(spec: SealClusterSpec, texts: Mapping[Place, str]) -> dict[str, File]:
@@ -48,14 +54,23 @@ def _sha256(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
 
-def check_text(spec: SealClusterSpec, place: Place, text: str) -> None:
-    """Raise TerminalError if the spec takes a file of the API server from this place, and the text is unfit for it."""
+def is_on_hosts(spec: SealClusterSpec, place: Place, text: str, hosts: Iterable[HostFacts | None]) -> bool:
+    """Return True if one of these hosts has the text as the file that the spec takes from this place. Hosts keep no refused file."""
+    wanted = digests(wanted_files(spec, {place: text}))
+    return bool(wanted) and any(wanted.items() <= present_digests(facts).items() for facts in hosts if facts is not None)
+
+
+def check_text(spec: SealClusterSpec, place: Place, text: str, *, may_be_in_use: bool = False) -> None:
+    """Raise TerminalError if the spec takes a file of the API server from this place, and the text is unfit for it.
+
+    The paths in a text that `may_be_in_use` are not checked, because an API server can have mounts that the spec does not tell.
+    """
     for file, own_place in spec.api_server_places().items():
         if own_place == place:
-            _check(spec, file, place, text)
+            _check(spec, file, place, text, may_be_in_use)
 
 
-def _check(spec: SealClusterSpec, file: FileType, place: Place, text: str) -> None:
+def _check(spec: SealClusterSpec, file: FileType, place: Place, text: str, may_be_in_use: bool) -> None:
     def refusal(cause: str, remedy: str) -> TerminalError:
         kind, name, key = place
         message = f"reading spec.apiServer.{file.field} from the key {key} of {kind} {name}: {cause}"
@@ -74,11 +89,10 @@ def _check(spec: SealClusterSpec, file: FileType, place: Place, text: str) -> No
     if closed:  # the API server would start, and kubelet would end it minutes later, on every host
         cause = f"it forbids anonymous requests for {', '.join(closed)}, with which kubelets and load balancers check the API server"
         raise refusal(cause, f"set anonymous.enabled to true, and list {', '.join(_PROBED_PATHS)} in anonymous.conditions")
-    if file is ADMISSION and (path := _unmounted_path(spec, document.get("plugins"))):
+    if file is ADMISSION and not may_be_in_use and (path := _unmounted_path(spec, document.get("plugins"))):
         cause = f"it takes a plugin's settings from {printable(path)}, which the API server does not get"
-        raise refusal(
-            cause, "write them under `configuration` instead of `path`, or mount the file with spec.kubeadm.cluster.apiServer.extraVolumes"
-        )
+        remedy = "write them under `configuration` instead of `path`, or mount the file with apiServer.extraVolumes in {}"
+        raise refusal(cause, worded(remedy, KUBEADM_CLUSTER))
 
 
 def _closed_paths(anonymous: Any) -> list[str]:
@@ -100,7 +114,7 @@ def _unmounted_path(spec: SealClusterSpec, plugins: Any) -> str | None:
         return None
     mounted = (*_MOUNTED, *spec.kubeadm.api_server_mounts)
     for plugin in plugins:
-        if not isinstance(plugin, dict) or not plugin.get("path") or plugin.get("configuration") is not None:
+        if not _opens_path(spec, plugin):
             continue
         path = posixpath.normpath(posixpath.join(API_SERVER_FILES, str(plugin["path"])))  # it may be relative to the admission file
         holders = [mount for mount in mounted if f"{path}/".startswith(f"{mount.rstrip('/')}/")]
@@ -108,3 +122,12 @@ def _unmounted_path(spec: SealClusterSpec, plugins: Any) -> str | None:
         if not holders or is_among_ours:
             return str(plugin["path"])
     return None
+
+
+def _opens_path(spec: SealClusterSpec, plugin: Any) -> bool:
+    """Return True if the API server opens the `path` of this entry, which it does only for a plugin that runs."""
+    if not isinstance(plugin, dict) or not plugin.get("path") or plugin.get("configuration") is not None:
+        return False
+    flags = spec.kubeadm.api_server_flags
+    enabled, disabled = (flags.get(f"{verb}-admission-plugins", "").split(",") for verb in ("enable", "disable"))
+    return plugin.get("name") in (*_DEFAULT_PLUGINS, *enabled) and plugin.get("name") not in disabled

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy
-from sealcluster.core.api_server_files import check_text
+from sealcluster.core.api_server_files import check_text, is_on_hosts
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
@@ -96,6 +96,8 @@ class Observer(Knowledge):
         if self.state.init.initialized and self.pki is not None and not self.desired.deleting:
             await self._prepare_probes()
         await self.observe_all(records=False)
+        if not self._unreadable_texts.keys().isdisjoint(self.desired.spec.api_server_places().values()):
+            await self.load_records()  # only now is it known which files the hosts run
 
     async def _prepare_probes(self) -> None:
         """Read the Nodes and the pod network's objects through the control-plane hosts of the inventory.
@@ -182,12 +184,18 @@ class Observer(Knowledge):
         for place in self._referenced_configs():
             try:
                 text = await self.ports.management.text(*place)
-                check_text(spec, place, text)
+                check_text(spec, place, text, may_be_in_use=self._is_in_use(place, text))
             except TerminalError as error:
                 self._unreadable_texts[place] = error
                 continue
             self._unreadable_texts.pop(place, None)
             self.config_texts[place] = text
+
+    def _is_in_use(self, place: tuple[str, str, str], text: str) -> bool:
+        """Return True if a host has this text as a file of its API server, or had it before it stopped answering."""
+        if self.state.init.initialized and self.config_texts.get(place) == text:
+            return True
+        return is_on_hosts(self.desired.spec, place, text, (observation.facts for observation in self.observations.values()))
 
     def _was_read(self, place: tuple[str, str, str]) -> bool:
         """Return True if this text is known, or is known to be missing."""

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.core.paths import API_SERVER_FILES
@@ -159,3 +161,27 @@ def test_a_deleted_file_is_written_again_and_an_unfit_text_reaches_no_host():
         assert attempts(sim) == before
 
     simulate(with_logins("m1"), scenario)
+
+
+@pytest.mark.thorough
+def test_the_paths_in_an_admission_file_are_checked_only_if_no_host_runs_it(monkeypatch):
+    """An earlier release did not check them, and an image may mount what they name."""
+    admission = {"admissionFrom": {"secretKeyRef": {"name": "api", "key": "admission"}}}
+
+    def set_path(sim, path):
+        text = f"kind: AdmissionConfiguration\nplugins: [{{name: PodSecurity, path: {path}}}]\n"
+        sim.management.set("Secret", "api", {"admission": text})
+
+    async def scenario(sim):
+        with monkeypatch.context() as earlier:
+            earlier.setattr("sealcluster.core.api_server_files._unmounted_path", lambda *_: None)
+            set_path(sim, "/srv/levels.yaml")
+            await sim.settled()
+        problems = []
+        sim.each.append(lambda report: problems.extend(report.problems))
+        await sim.assert_new_operator_is_idle()
+        assert problems == []
+        set_path(sim, "/srv/other.yaml")
+        assert "/srv/other.yaml" in (await problem(sim, "InvalidSpec")).message
+
+    simulate(cluster("m1", apiServer=admission), scenario)

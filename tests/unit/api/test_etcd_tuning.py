@@ -48,9 +48,17 @@ def test_a_quota_that_an_earlier_release_recorded_with_the_other_settings_may_ch
         ("http://0.0.0.0:2381", {"endpoint": {"address": "10.0.0.100"}}, ""),
         ("http://127.0.0.1:9379", {}, ""),
         ("http://127.0.0.1:9379", {"endpoint": {"address": "10.0.0.100"}}, "must include http://127.0.0.1:2381"),
+        ("https://0.0.0.0:2381", {}, "must begin with http://"),
+        ("https://0.0.0.0:9979,http://127.0.0.1:2381", {"endpoint": {"address": "10.0.0.100"}}, "must begin with http://"),
+        ("http://127.0.0.1:2381,https://0.0.0.0:9979", {}, ""),
         ("http://127.0.0.1:2381,http://10.0.0.11:2381", {}, "only one can have 10.0.0.11"),
     ],
 )
-def test_a_metrics_address_must_fit_all_hosts(urls, more, says):
+def test_a_metrics_address_must_fit_all_hosts_and_the_kubelets_probe(urls, more, says):
     errors = [str(error) for error in validate(with_flags({"listen-metrics-urls": urls}, 3, **more))]
     assert [says in error for error in errors] == ([True] if says else [])
+
+
+def test_metrics_may_demand_a_certificate_if_patches_can_replace_the_probes():
+    etcd = {"local": {"extraArgs": {"listen-metrics-urls": "https://0.0.0.0:2381"}}}
+    assert validate(spec(1, kubeadm={"cluster": {"etcd": etcd}, "init": {"patches": {"directory": "/etc/patches"}}})) == []

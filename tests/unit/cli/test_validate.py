@@ -118,6 +118,8 @@ def test_run_refuses_a_quoted_number_before_it_stores_anything(cli):
         ({"maxPods": "5"}, "maxPods: must be a whole number, without quotes"),
         ({"clusterDNS": ["10.0.0.1"]}, "clusterDNS: follows from spec.network.serviceSubnet"),
         ({"authorization": {"mode": "AlwaysAllow"}}, "authorization: must be the same on all hosts"),
+        ({"address": "127.0.0.1"}, "address: must be the same on all hosts"),
+        ({"port": 10300}, "port: must be the same on all hosts"),
         ({"registerWithTaints": []}, "registerWithTaints: is spec.hosts[0].taints"),
         ({"kind": "KubeProxyConfiguration"}, "kind: must be KubeletConfiguration"),
         ({"defaultPodSysctls": {}}, "defaultPodSysctls: requires Kubernetes v1.37"),
@@ -133,3 +135,15 @@ def test_wrong_kubelet_settings_of_a_host_are_refused(validate, kubelet, says):
 def test_a_misspelt_kubelet_setting_of_a_host_is_named(validate):
     done = validate(hosts=[{**SPEC["hosts"][0], "kubelet": {"maxpods": 5}}])
     assert (done.code, "spec.hosts[0].kubelet.maxpods: is no known field" in done.err) == (0, True), done.err
+
+
+@pytest.mark.parametrize(("ref", "is_refused"), [("kubernetes:v1.34.3", True), ("labring/kubernetes:v1.34.3", False)])
+def test_an_unmounted_path_in_an_admission_file_is_refused_unless_the_image_may_mount_it(cli, ref, is_refused):
+    spec = SPEC | {"images": [{"name": "k", "ref": ref}], "apiServer": {"admissionFrom": {"configMapKeyRef": {"name": "api", "key": "a"}}}}
+    text = "kind: AdmissionConfiguration\nplugins: [{name: PodSecurity, path: /srv/levels.yaml}]\n"
+    documents = (
+        {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": {"name": "demo"}, "spec": spec},
+        {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "api"}, "data": {"a": text}},
+    )
+    done = cli("validate", "-f", "-", stdin=yaml.safe_dump_all(documents))
+    assert (done.code != 0, "/srv/levels.yaml" in done.err) == (is_refused, is_refused), done.err

@@ -11,6 +11,10 @@ from simulator.specs import spec
 MOUNT = {"cluster": {"apiServer": {"extraVolumes": [{"name": "levels", "hostPath": "/etc/levels", "mountPath": "/srv/"}]}}}
 
 
+def flag(name, value):
+    return {"cluster": {"apiServer": {"extraArgs": [{"name": name, "value": value}]}}}
+
+
 def check(plugin, kubeadm):
     wanted = spec(1, kubeadm=kubeadm, apiServer={"admissionFrom": {"configMapKeyRef": {"name": "api", "key": "admission"}}})
     text = json.dumps({"kind": "AdmissionConfiguration", "plugins": [None, {"name": "PodSecurity", **plugin}]})
@@ -33,9 +37,17 @@ def test_a_path_that_nothing_mounts_is_refused(path, kubeadm):
     [
         ({"path": "/srv/levels.yaml"}, MOUNT),
         ({"path": "/etc/kubernetes/pki/levels.yaml"}, {}),
+        ({"path": "/usr/local/share/ca-certificates/levels.yaml"}, {}),
+        ({"name": "EventRateLimit", "path": "limits.yaml"}, {}),
+        ({"path": "/srv/levels.yaml"}, flag("disable-admission-plugins", "PodSecurity")),
         ({"path": "/srv/levels.yaml", "configuration": {}}, {}),
         ({"path": "/srv/levels.yaml"}, {"init": {"patches": {"directory": "/etc/patches"}}}),
     ],
 )
 def test_a_path_that_may_exist_or_is_not_read_is_accepted(plugin, kubeadm):
     assert check(plugin, kubeadm) is None
+
+
+def test_the_path_of_a_plugin_counts_once_that_is_enabled():
+    with pytest.raises(TerminalError, match=r"limits\.yaml"):
+        check({"name": "EventRateLimit", "path": "limits.yaml"}, flag("enable-admission-plugins", "NodeRestriction,EventRateLimit"))

@@ -25,6 +25,7 @@ _SECRETS = {"token", "bootstrapTokens", "certificateKey", "tlsBootstrapToken", "
 
 _CERTIFICATE_NAMES = {"certSANs", "serverCertSANs", "peerCertSANs"}
 
+_ETCD_FLAGS = "spec.kubeadm.cluster.etcd.local.extraArgs"
 _LOCAL_METRICS = {"http://127.0.0.1:2381", "http://localhost:2381", "http://0.0.0.0:2381", "http://[::]:2381"}
 
 _SET_ELSEWHERE: Mapping[str, Mapping[str, str]] = {
@@ -49,7 +50,7 @@ _SET_ELSEWHERE: Mapping[str, Mapping[str, str]] = {
 """Fields that SealCluster sets, and where their values come from."""
 
 _SAME_ON_ALL_HOSTS = (
-    *("authentication", "authorization", "enableServer", "registerNode", "staticPodPath"),
+    *("address", "port", "authentication", "authorization", "enableServer", "registerNode", "staticPodPath"),
     *("rotateCertificates", "serverTLSBootstrap", "tlsCertFile", "tlsPrivateKeyFile"),
     *("cgroupDriver", "containerRuntimeEndpoint", "imageServiceEndpoint"),
 )
@@ -61,6 +62,7 @@ def kubeadm_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     for name, document in spec.kubeadm.dump().items():
         path = f"spec.kubeadm.{name}"
         yield from _document_errors(name, document, path)
+    yield from _probe_errors(spec)
     yield from _metrics_errors(spec)
 
 
@@ -121,19 +123,30 @@ def _etcd_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]
         yield FieldError(f"{path}.etcd.external", "external etcd is not supported: remove it, each control-plane host runs an etcd member")
 
 
+def _probe_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields an error if the kubelet could not probe etcd. kubeadm takes the first metrics address for that, and gives it no certificate."""
+    urls = spec.kubeadm.etcd_tuning.get("listen-metrics-urls")
+    may_have_other_probes = bool(spec.kubeadm.patch_directories) or not spec.images
+    if urls is None or may_have_other_probes or urls.strip().lower().startswith("http://"):
+        return
+    why = "because the kubelet probes etcd at the first address, and ends a member that demands a certificate there"
+    yield FieldError(_ETCD_FLAGS, f"listen-metrics-urls must begin with http://, {why}: put http://127.0.0.1:2381 first")
+
+
 def _metrics_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     """Yields an error for metrics addresses of etcd with which one member starts, and the cluster is harmed all the same."""
     urls = spec.kubeadm.etcd_tuning.get("listen-metrics-urls")
     if urls is None or spec.adopt:  # another tool may have given each member its own
         return
-    field = "spec.kubeadm.cluster.etcd.local.extraArgs"
     hosts = re.findall(r"://([\d.]+):", urls)
     own = next((host for host in hosts if not host.startswith(("127.", "0."))), None)
     if own and len(spec.control_plane()) > 1:
-        yield FieldError(field, f"listen-metrics-urls is for all control-plane hosts, and only one can have {own}: use http://0.0.0.0:2381")
+        yield FieldError(
+            _ETCD_FLAGS, f"listen-metrics-urls is for all control-plane hosts, and only one can have {own}: use http://0.0.0.0:2381"
+        )
     elif spec.endpoint.address and _LOCAL_METRICS.isdisjoint(url.strip() for url in urls.split(",")):
         why = "where hosts ask etcd which of them holds spec.endpoint.address"
-        yield FieldError(field, f"listen-metrics-urls must include http://127.0.0.1:2381 or http://0.0.0.0:2381, {why}")
+        yield FieldError(_ETCD_FLAGS, f"listen-metrics-urls must include http://127.0.0.1:2381 or http://0.0.0.0:2381, {why}")
 
 
 def _patches_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]:

@@ -8,7 +8,7 @@ import typer
 
 from sealcluster.api import InvalidSealCluster, SealClusterSpec
 from sealcluster.api.field_errors import FieldError
-from sealcluster.cli.input.manifests import read_manifests
+from sealcluster.cli.input.manifests import check_api_server_files, read_manifests
 from sealcluster.cli.input.pod_network import is_built_in_root
 from sealcluster.cli.options import RequiredManifestFile
 from sealcluster.core.builtin import is_built_in
@@ -25,7 +25,10 @@ def validate(file: RequiredManifestFile) -> None:
 
     Exits with code 2 if it is invalid. To check hosts and images too, use `preflight -f` or `plan -f`.
     """
-    cluster = read_manifests(file).cluster
+    manifests = read_manifests(file)
+    cluster = manifests.cluster
+    if any(is_built_in_root(image.ref) for image in cluster.spec.images):  # another image may mount more into the API server
+        check_api_server_files(manifests, may_be_in_use=False)
     problems = [*_version_errors(cluster.spec), *type_errors(cluster.spec)]
     if problems:
         raise InvalidSealCluster(problems)

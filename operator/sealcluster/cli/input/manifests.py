@@ -64,10 +64,17 @@ def read_manifests(path: Path) -> Manifests:
     if len(clusters) != 1:
         raise invalid_spec(f"reading {source}: it contains {len(clusters) or 'no'} SealClusters, expected one")
     cluster = validated(clusters[0])
-    for kind, name, key in cluster.spec.api_server_places().values():
+    manifests = Manifests(cluster, referenced)
+    check_api_server_files(manifests, may_be_in_use=True)  # the engine checks the rest, because it sees the hosts
+    return manifests
+
+
+def check_api_server_files(manifests: Manifests, *, may_be_in_use: bool) -> None:
+    """Raises TerminalError if the file brings an unfit text for spec.apiServer."""
+    spec, referenced = manifests.cluster.spec, manifests.referenced
+    for kind, name, key in spec.api_server_places().values():
         if key in referenced.get((kind, name), {}):  # otherwise an earlier manifest may have brought it
-            check_text(cluster.spec, (kind, name, key), referenced[kind, name][key])
-    return Manifests(cluster, referenced)
+            check_text(spec, (kind, name, key), referenced[kind, name][key], may_be_in_use=may_be_in_use)
 
 
 def _read_documents(path: Path) -> list[Any]:
