@@ -259,8 +259,8 @@ class HostFacts:
     """The flags that kubeadm has written for the kubelet, separated by spaces."""
     kubelet_patch: str = ""
     """What the host has of `spec.hosts[].kubelet`, as JSON; empty: nothing."""
-    has_kubelet_defaults: bool = False
-    """True if the host has a patch with the defaults for its size, which only clusters that protect their hosts write."""
+    has_protection_mark: bool = False
+    """True if the host has `paths.PROTECTION_MARK`."""
     kubelet_capacity: str = ""
     """The fields of the kubelet's configuration that decide the room for pods, as YAML; empty: it has no configuration."""
     journal: Mapping[str, JournalEntry] = field(default_factory=dict)

@@ -4,6 +4,8 @@ DATA_ROOT = "/var/lib/sealos"
 
 KUBEADM_PATCHES = "/var/lib/sealcluster/patches"
 """Our patches of the kubelet's settings for this host, together with a copy of the user's patches."""
+PROTECTION_MARK = "/var/lib/sealcluster/protects-hosts"
+"""Exists on the control-plane hosts of a cluster that protects its hosts, for a recovery without records."""
 KUBEADM_ON_THE_WAY = "/var/lib/sealcluster/kubeadm"
 """Directory with `bin/` of a version that a control plane takes on the way to another one."""
 

@@ -96,7 +96,7 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         made_from=made_from(spec) | (CONVERTED if converted else {}),
         accepted=spec.dump(),
         hardened=bool(pki.encryption) and not spec.adopt,
-        protects_hosts=any(facts.has_kubelet_defaults for facts in ours.values()),
+        protects_hosts=any(facts.has_protection_mark for facts in (source, *ours.values())),
         adopted=bool(spec.adopt),
         converted=converted,
         pki_created=True,

@@ -138,7 +138,7 @@ class DriftRepair(Phase):
         elif action.type is KERNEL:
             found = image_drift(view, host)
             op = RepairKernel(tuple(found.modules), found.settings, found.changes_whole_kernel)
-            job = Job(KERNEL_JOB, digest(*found.modules, *found.settings), op, timeout=60)
+            job = Job(KERNEL_JOB, found.kernel_digest, op, timeout=60)
         elif action.type is KEEP:
             edits = working_edits(view, host)
             job = Job("keep-manifests", digest(*chain.from_iterable(edits)), KeepManifests(edits), timeout=60)

@@ -28,15 +28,19 @@ HAPROXY_CONFIG = "/etc/kubernetes/sealcluster-haproxy.cfg"
 LOOPBACK = "127.0.0.1"
 
 _MOUNTED_CONFIG = "/etc/sealcluster/haproxy.cfg"
+_NODE_CRITICAL = 2000001000
+"""The value of the class system-node-critical. At a shutdown, the kubelet orders pods by the number alone, and nothing fills that in for a
+static pod. The API server refuses a mirror pod with any other number."""
 
 
 def lvscare_files(
-    *, image: str, vip: str, port: int, api_servers: Iterable[str], node_ip: str, starts_clean: bool = True
+    *, image: str, vip: str, port: int, api_servers: Iterable[str], node_ip: str, starts_clean: bool = True, ends_last: bool = False
 ) -> tuple[File, ...]:
     """Return lvscare's static pod. `api_servers` are host:port; `node_ip` is the worker's own address, its route to the VIP.
 
     lvscare never removes a server that has left its arguments, and the kernel would go on sending connections there. So the pod deletes the
-    virtual server first. Without `starts_clean`, the result is the pod that the first releases wrote.
+    virtual server first. Without `starts_clean`, the result is the pod that the first releases wrote. With `ends_last`, the pod
+    outlasts ordinary ones at a shutdown.
     """
     pod = _template("lvscare.yaml.j2").render(
         name=LVSCARE_NAME,
@@ -45,15 +49,17 @@ def lvscare_files(
         api_servers=_ordered(api_servers),
         node_ip=node_ip,
         starts_clean=starts_clean,
+        ends_last=ends_last,
+        priority=_NODE_CRITICAL,
     )
     return (File(f"{MANIFESTS}/{LVSCARE_NAME}.yaml", pod.encode(), 0o600),)
 
 
-def haproxy_files(*, image: str, port: int, api_servers: Iterable[str]) -> tuple[File, ...]:
+def haproxy_files(*, image: str, port: int, api_servers: Iterable[str], ends_last: bool = False) -> tuple[File, ...]:
     """Return haproxy's configuration and its static pod. `api_servers` are host:port.
 
     The configuration comes first, so that it exists when the pod starts. The pod contains the configuration's digest, so that a
-    change restarts it.
+    change restarts it. With `ends_last`, it outlasts ordinary pods at a shutdown.
     """
     config = haproxy_config(port=port, api_servers=api_servers).encode()
     pod = _template("haproxy.yaml.j2").render(
@@ -64,6 +70,8 @@ def haproxy_files(*, image: str, port: int, api_servers: Iterable[str]) -> tuple
         config=HAPROXY_CONFIG,
         mounted_config=_MOUNTED_CONFIG,
         config_digest=hashlib.sha256(config).hexdigest(),
+        ends_last=ends_last,
+        priority=_NODE_CRITICAL,
     )
     return (
         File(HAPROXY_CONFIG, config, 0o644),

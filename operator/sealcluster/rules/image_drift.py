@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.image_content import (
     FORWARDING,
@@ -22,13 +23,14 @@ from sealcluster.core.image_content import (
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
+from sealcluster.rules.kubelet_settings import effective_setting
 
 KERNEL_JOB = "repair-kernel"
 FILES_JOB = "restore-image-files"
 SUSPECT_SECONDS = 86400.0
-"""How long after a repair a file is named that loses at boot. Playbooks apply such files one by one."""
+"""How long after the repair of a setting a file is named that loses at boot. Playbooks apply such files one by one."""
 SHOWN = 3
-"""The most missing files of one folder that are named one by one."""
+"""The most missing files of one folder, or hosts in one warning, that are named one by one."""
 
 REPAIRED = "it is being repaired"
 KEPT = "it stays as it is"
@@ -49,6 +51,11 @@ class ImageDrift:
     """The kernel settings to write."""
     modules: list[str] = field(default_factory=list)
     """The modules to load."""
+
+    @property
+    def kernel_digest(self) -> str:
+        """Identity of the kernel's repair. It begins with the names of the settings, so that the journal tells which were undone."""
+        return ":".join((*self.settings, digest(*self.modules, *self.settings)))
 
     @property
     def changes_whole_kernel(self) -> bool:
@@ -86,14 +93,40 @@ def describe_unwatched(view: ClusterView) -> str:
     return ""
 
 
-def _wanted(view: ClusterView, content: ContentFacts, setting: KernelSetting) -> int | None:
+def lowered_limits(view: ClusterView) -> Iterator[str]:
+    """Yield a warning for each limit that a file of the administrator keeps below the image's. That is a choice, and no drift."""
+    hosts: dict[str, list[str]] = {}
+    for host in view.desired:
+        if host.facts is None or not host.facts.content.listed or host.foreign or not view.joined(host):
+            continue
+        for setting in host.facts.content.settings:
+            if text := _describe_lowered(view, host, setting):
+                hosts.setdefault(text, []).append(host.name)
+    for text, names in hosts.items():
+        others = f" and {len(names) - SHOWN} more" if len(names) > SHOWN else ""
+        yield f"{text} on {', '.join(names[:SHOWN])}{others}, which may be too low for many pods"
+
+
+def _describe_lowered(view: ClusterView, host: HostView, setting: KernelSetting) -> str:
+    """Return which file has lowered this limit; empty if none has."""
+    if SETTINGS[setting.name][1] is not Purpose.LIMIT or not setting.writable:
+        return ""
+    wanted = _wanted(view, host, setting)
+    if wanted is None or setting.value >= wanted:
+        return ""
+    path, value = setting.files[-1]
+    return f"{path} lowers {setting.name} from {wanted} to {value}" if value < wanted else ""
+
+
+def _wanted(view: ClusterView, host: HostView, setting: KernelSetting) -> int | None:
     """Return the value that the setting must have on this host, or None if it may have any."""
+    assert host.facts is not None
     value, purpose = SETTINGS[setting.name]
     if purpose is Purpose.NETWORK:
         return value
-    if content.shared_kernel:
+    if host.facts.content.shared_kernel:
         return None
-    if purpose is Purpose.KUBELET and not view.spec.kubeadm.kubelet.get("protectKernelDefaults"):
+    if purpose is Purpose.KUBELET and not effective_setting(view, host, "protectKernelDefaults"):
         return None
     # The image's script has left out the limits that were higher already.
     return dict(setting.files).get(SYSCTL_FILE)
@@ -101,8 +134,7 @@ def _wanted(view: ClusterView, content: ContentFacts, setting: KernelSetting) ->
 
 def _compare_setting(view: ClusterView, host: HostView, setting: KernelSetting, found: ImageDrift) -> None:
     """Add the drift of one kernel setting, and the files that cause it."""
-    assert host.facts is not None
-    wanted = _wanted(view, host.facts.content, setting)
+    wanted = _wanted(view, host, setting)
     purpose = SETTINGS[setting.name][1]
     is_limit = purpose is Purpose.LIMIT
     if wanted is None or (is_limit and not setting.writable):
@@ -113,23 +145,24 @@ def _compare_setting(view: ClusterView, host: HostView, setting: KernelSetting, 
 
     against = [entry for entry in setting.files if is_wrong(entry[1])]
     winners = [entry for entry in against if entry == setting.files[-1]]
-    if is_limit and winners:  # the administrator's choice, with which pods still work
-        if is_wrong(setting.value):
-            found.findings.append((f"{winners[0][0]} lowers {setting.name} from {wanted} to {winners[0][1]}", KEPT))
+    if is_limit and winners:  # the administrator's choice, with which pods still work; `lowered_limits` names it
         return
     if is_wrong(setting.value):
         found.findings.append((f"{setting.name} is {setting.value} instead of {wanted}", REPAIRED if setting.writable else READ_ONLY))
         if setting.writable:
             found.settings[setting.name] = wanted
-    has_been_undone = is_wrong(setting.value) or _repaired_recently(view, host)
+    has_been_undone = is_wrong(setting.value) or _repaired_recently(view, host, setting.name)
     for path, value in against if has_been_undone else winners:
         found.findings.append((f"{path} sets {setting.name} to {value}", CORRECT_FILE))
 
 
-def _repaired_recently(view: ClusterView, host: HostView) -> bool:
+def _repaired_recently(view: ClusterView, host: HostView, name: str) -> bool:
+    """Return True if the host's last repair of the kernel is recent, and has written this setting."""
     assert host.facts is not None
     entry = host.facts.journal.get(KERNEL_JOB)
-    return entry is not None and view.clock_of(host) - entry.time < SUSPECT_SECONDS
+    if entry is None or name not in entry.digest.split(":"):
+        return False
+    return view.clock_of(host) - entry.time < SUSPECT_SECONDS
 
 
 def _compare_modules(content: ContentFacts, found: ImageDrift) -> None:

@@ -6,6 +6,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.ops import File
+from sealcluster.core.paths import PROTECTION_MARK
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.defaults import AUDIT_POLICY_PATH, DEFAULT_AUDIT_POLICY
 from sealcluster.rules.encryption import encryption_files
@@ -13,8 +14,13 @@ from sealcluster.rules.kubeadm_inputs import AUDIT_POLICY
 
 
 def static_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
-    """Return the audit policy and the encryption configuration, which the API server mounts and needs to start."""
+    """Return the files that a control-plane host gets before kubeadm runs.
+
+    The API server mounts the audit policy and the encryption configuration, and needs them to start.
+    """
     files = []
+    if view.state.protects_hosts:
+        files.append(File(PROTECTION_MARK, b"This cluster gives its kubelets the defaults that protect hosts.\n", 0o600))
     policy = _audit_policy(view, host)
     if policy:
         files.append(File(AUDIT_POLICY_PATH, policy.encode(), 0o600))

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import ipaddress
 import json
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from typing import Any
@@ -21,7 +22,7 @@ from sealcluster.readers import yaml_reader
 from sealcluster.render.kubeadm.components import HOST_SETTINGS_SINCE, KUBELET_DEFAULTS, check_host_kubelet
 from sealcluster.render.kubeadm.inputs import ClusterInputs, Document, FieldError, KubeadmDocuments, NodeInputs, kubernetes_minor
 from sealcluster.render.kubeadm.merge import merge
-from sealcluster.render.kubeadm.protection import host_protection, shared_protection
+from sealcluster.render.kubeadm.protection import SMALLEST_RESERVATION, host_protection, shared_protection
 from sealcluster.rules.kubeadm_inputs import image_documents, node_inputs
 from sealcluster.rules.kubelet_capacity import FIELDS, narrowing_fields, outdated_states
 
@@ -63,6 +64,19 @@ def own_field(host: HostView) -> str:
 def own_settings(host: HostView) -> Document:
     """Return `spec.hosts[].kubelet` of the host."""
     return _parsed(host.kubelet_text)
+
+
+def effective_setting(view: ClusterView, host: HostView, name: str, *defaults: Document) -> Any:
+    """Return a field as the spec sets it for this host's kubelet, or None. It is merged from `defaults`, the cluster's and the host's."""
+    return _merged((name,), (*defaults, view.spec.kubeadm.kubelet, own_settings(host))).get(name)
+
+
+def ends_pods_in_order(view: ClusterView, host: HostView) -> bool:
+    """Return True if the cluster protects its hosts, or if the spec gives this host's pods time at a shutdown."""
+    if view.state.protects_hosts or effective_setting(view, host, "shutdownGracePeriodByPodPriority"):
+        return True
+    period = effective_setting(view, host, "shutdownGracePeriod")
+    return re.search("[1-9]", str(period)) is not None
 
 
 def applied_own_settings(host: HostView) -> Document:
@@ -130,19 +144,37 @@ def _kubelet_inputs(view: ClusterView) -> ClusterInputs:
 
 
 def _defaults_patch(cluster: ClusterInputs, host: HostView) -> dict[str, Any]:
+    """Return the patch that fits the defaults to the host. One that has joined before v1.30 keeps its reservation until it is drained anyway."""
     if host.facts is None or not cluster.protects_hosts or cluster.minor < HOST_SETTINGS_SINCE:
         return {}
-    return host_protection(cluster, own_settings(host), host.facts.memory_mib, host.facts.cpus)
+    sized = host_protection(cluster, own_settings(host), host.facts.memory_mib, host.facts.cpus)
+    present = _present(host)
+    if not sized.get("kubeReserved") or present.get("kubeReserved") != SMALLEST_RESERVATION:
+        return sized
+    kept = sized | {"kubeReserved": SMALLEST_RESERVATION}
+    is_drained_anyway = bool(narrowing_fields(present, _capacity(cluster, host, kept)))
+    return sized if is_drained_anyway else kept
 
 
 def _wanted(view: ClusterView, host: HostView) -> Document:
     """Return the fields of the host's next configuration that decide its capacity. The user's own patches are not known here."""
     cluster = _kubelet_inputs(view)
+    return _capacity(cluster, host, _defaults_patch(cluster, host))
+
+
+def _capacity(cluster: ClusterInputs, host: HostView, defaults_patch: Document) -> Document:
+    """Return these fields as they would be with this patch of defaults."""
     shared = (KUBELET_DEFAULTS, shared_protection(cluster), cluster.image_documents.kubelet, cluster.user_documents.kubelet)
-    wanted: dict[str, Any] = {}
-    for layer in (*shared, _defaults_patch(cluster, host), own_settings(host)):
-        wanted = merge(wanted, {name: layer[name] for name in FIELDS if name in layer})
-    return wanted
+    return _merged(FIELDS, (*shared, defaults_patch, own_settings(host)))
+
+
+def _merged(names: Sequence[str], layers: Iterable[Document]) -> Document:
+    """Return these fields of the layers, each merged over those before it."""
+    merged: dict[str, Any] = {}
+    for layer in layers:
+        if fields := {name: layer[name] for name in names if name in layer}:
+            merged = merge(merged, fields)
+    return merged
 
 
 def _present(host: HostView) -> Document:

@@ -18,6 +18,7 @@ from sealcluster.render.static_pods import haproxy_files, lvscare_files
 from sealcluster.render.variables import expand
 from sealcluster.rules.environment import host_env
 from sealcluster.rules.host_removal import ours
+from sealcluster.rules.kubelet_settings import ends_pods_in_order
 from sealcluster.rules.names import digest_of
 
 LVSCARE = "lvscare"
@@ -144,11 +145,14 @@ def balancer_written(view: ClusterView, host: HostView) -> bool:
     assert host.facts is not None
     if any(f"{MANIFESTS}/{manifest}" in host.facts.files for manifest in other_manifests(view, host)):
         return False
-    is_updating = host.name in view.updates.updating
     if _has_files(host.facts, balancer_files(view, host)):
         return True
-    # lvscare's pod of the first releases stays until its servers change or its host is updated.
-    return not is_updating and _has_files(host.facts, balancer_files(view, host, starts_clean=False))
+    # The pods of earlier releases stay until their servers change or their host is updated. New settings may bring a period for shutdowns.
+    needs_priority = host.name in view.updates.unconfigured and ends_pods_in_order(view, host)
+    if needs_priority or host.name in view.updates.updating:
+        return False
+    earlier = (_files(view, host, starts_clean=starts_clean, ends_last=False) for starts_clean in (True, False))
+    return any(_has_files(host.facts, files) for files in earlier)
 
 
 def _has_files(facts: HostFacts, files: tuple[File, ...]) -> bool:
@@ -161,8 +165,13 @@ def other_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     return (HAPROXY_MANIFEST,) if balancer(view, host) == LVSCARE else (LVSCARE_MANIFEST,)
 
 
-def balancer_files(view: ClusterView, host: HostView, *, starts_clean: bool = True) -> tuple[File, ...]:
+def balancer_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """Return the static pod of the worker's load balancer and its configuration. An external one has no files."""
+    return _files(view, host, starts_clean=True, ends_last=ends_pods_in_order(view, host))
+
+
+def _files(view: ClusterView, host: HostView, *, starts_clean: bool, ends_last: bool) -> tuple[File, ...]:
+    """Return these files in one of the forms that releases have written."""
     kind = balancer(view, host)
     if kind == EXTERNAL:
         return ()
@@ -170,7 +179,7 @@ def balancer_files(view: ClusterView, host: HostView, *, starts_clean: bool = Tr
     vip = str(view.spec.endpoint.vip)
     servers = tuple(f"{backend.node_ip}:{port}" for backend in balanced_hosts(view))
     node_ip = host.node_ip if kind == LVSCARE else ""
-    files = _render_for_any_worker(kind, balancer_image(view, host), vip, port, servers, starts_clean)
+    files = _render_for_any_worker(kind, balancer_image(view, host), vip, port, servers, starts_clean=starts_clean, ends_last=ends_last)
     return tuple(replace(file, content=file.content.replace(ANY_NODE.encode(), node_ip.encode())) for file in files)
 
 
@@ -197,7 +206,9 @@ def _render_for_any_worker(
     vip: str,
     port: int,
     servers: tuple[str, ...],
+    *,
     starts_clean: bool,
+    ends_last: bool,
 ) -> tuple[File, ...]:
     """Render the files of a load balancer, with `ANY_NODE` in place of the worker's address.
 
@@ -211,5 +222,6 @@ def _render_for_any_worker(
             api_servers=servers,
             node_ip=ANY_NODE,
             starts_clean=starts_clean,
+            ends_last=ends_last,
         )
-    return haproxy_files(image=image, port=port, api_servers=servers)
+    return haproxy_files(image=image, port=port, api_servers=servers, ends_last=ends_last)

@@ -4,6 +4,7 @@ import pytest
 import yaml
 
 from sealcluster.core.ops import KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches
+from sealcluster.core.paths import PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
 from sealcluster.rules.kubelet_capacity import CPU_STATE, FIELDS
 from sshkit.ops import ROOT, do, done
@@ -71,11 +72,16 @@ async def test_the_users_patches_lie_between_ours_and_an_upgrade_keeps_all(host)
     host.file("/etc/patches/kubeletconfiguration.yaml").write_text("edited")
     await done(host, KubeadmUpgrade(ROOT, "v1.35.2", "w1", patches="/etc/patches"))
     assert host.file(CONFIG).read_text().split() == ["defaults", "edited", "own"]
-    seen = await facts(host)
-    assert (seen.kubelet_patch, seen.has_kubelet_defaults) == ("own", True)
+    assert (await facts(host)).kubelet_patch == "own"
     await done(host, KubeadmConfigure(ROOT, "w1", patches="/etc/patches"))
     assert host.file(CONFIG).read_text().split() == ["edited"]
     assert not (host.box.state / "patches").exists()
+
+
+async def test_the_mark_of_a_cluster_that_protects_its_hosts_is_observed(host):
+    assert not (await facts(host)).has_protection_mark
+    host.file(PROTECTION_MARK).touch()
+    assert (await facts(host)).has_protection_mark
 
 
 async def test_refused_settings_are_taken_back_on_the_host_and_in_the_cluster_with_the_kubelets_reason(host):

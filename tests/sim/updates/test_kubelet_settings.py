@@ -7,7 +7,9 @@ import pytest
 
 from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.cli.session import is_finished
+from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.state import StateRecord
+from sealcluster.engine.lost_records import rebuilt_state
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.warnings import warnings
 from sim.simulate import job_runs, rows, simulate
@@ -29,6 +31,12 @@ def cluster(shared=None, version="v1.34.4", names=NAMES, rollout=None, **own):
 
 def setting(sim, field):
     return {name: kubelet.settings(sim.machine(name)).get(field) for name in sim.nodes()}
+
+
+def balancer_ends_last(sim, name):
+    files = sim.machine(name).files
+    (manifest,) = files.names(MANIFESTS)
+    return "\n  priority: " in files.text(f"{MANIFESTS}/{manifest}")
 
 
 def steps(sim):
@@ -234,6 +242,7 @@ def test_a_new_cluster_protects_each_host_by_its_size_unless_it_has_settings_of_
         usual = {"cpu": "100m", "memory": "832Mi"}
         assert setting(sim, "kubeReserved") == {"m1": usual, "w1": None, "w2": usual}
         assert setting(sim, "shutdownGracePeriod") == {"m1": "30s", "w1": None, "w2": "30s"}
+        assert balancer_ends_last(sim, "w2")
         sim.machine("w2").hardware = replace(sim.machine("w2").hardware, memory_mib=65536)
         await sim.assert_new_operator_is_idle()
 
@@ -250,8 +259,41 @@ def test_an_earlier_cluster_gets_no_protection_until_it_is_edited_and_then_after
         await sim.apply(cluster({"maxPods": 200}, names=names))
         assert setting(sim, "kubeReserved") == setting(sim, "shutdownGracePeriod") == dict.fromkeys(names)
         assert "terminated-pod-gc-threshold" not in sim.kube.settings
+        assert not balancer_ends_last(sim, "w3")
         taken = steps(sim)
-        await sim.apply(cluster({"maxPods": 200, "kubeReserved": {"cpu": "100m", "memory": "1Gi"}}, names=names))
+        protection = {"kubeReserved": {"cpu": "100m", "memory": "1Gi"}, "shutdownGracePeriod": "30s"}
+        await sim.apply(cluster({"maxPods": 200, **protection}, names=names))
+        assert balancer_ends_last(sim, "w3")
         assert taken == [f"{step} {name}" for name in names for step in ("drain", "configure")]
 
     simulate(cluster(), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("shared", "version"), [({"kubeReserved": {"cpu": "100m", "memory": "1Gi"}}, "v1.34.4"), ({}, "v1.29.4")])
+def test_a_recovery_from_any_control_plane_host_keeps_the_protection(shared, version):
+    async def scenario(sim):
+        push(sim, "v1.29.4")
+        view = (await sim.settled()).view
+        for host in view.control_plane:
+            assert rebuilt_state(view.name, view.spec, {host.name: host}, host.facts, view.pki).protects_hosts
+
+    simulate(cluster(shared, version, names=("m1", "m2", "m3")), scenario)
+
+
+@pytest.mark.thorough
+def test_after_the_upgrade_to_v1_30_a_host_gets_the_reservation_for_its_size_only_when_it_is_drained_anyway():
+    async def scenario(sim):
+        push(sim, "v1.29.4")
+        push(sim, "v1.30.3")
+        await sim.settled()
+        await sim.apply(cluster(version="v1.30.3"))
+        taken = steps(sim)
+        await sim.apply(cluster({"containerLogMaxFiles": 7}, "v1.30.3"))
+        assert taken == [f"configure {name}" for name in NAMES]
+        await sim.apply(cluster({"containerLogMaxFiles": 7}, "v1.30.3", w1={"maxPods": 50}))
+        assert taken[len(NAMES) :] == ["drain w1", "configure w1"]
+        memory = {name: reserved["memory"] for name, reserved in setting(sim, "kubeReserved").items()}
+        assert memory == {"m1": "256Mi", "w1": "832Mi", "w2": "256Mi"}
+
+    simulate(cluster(version="v1.29.4"), scenario)

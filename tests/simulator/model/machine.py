@@ -12,7 +12,7 @@ from typing import Any
 from sealcluster.core.facts import Disk, JournalEntry, ManagedFile, Owner, Snapshot, StaticPod
 from sealcluster.core.generation import Generation
 from sealcluster.core.ops import OpenFirewall, SnapshotSchedule
-from sealcluster.core.paths import RECORDS_COPY, SNAPSHOT_TIMER
+from sealcluster.core.paths import PROTECTION_MARK, RECORDS_COPY, SNAPSHOT_TIMER
 from sealcluster.core.ports import Credentials
 from simulator.model import etc_hosts
 from simulator.model.files import FileSystem
@@ -359,6 +359,7 @@ class Machine:
         self.offers = self.firewall_rules = self.schedule = None
         self.units.remove(SNAPSHOT_TIMER)
         self.files.remove(RECORDS_COPY)
+        self.files.remove(PROTECTION_MARK)
         self.era += 1
 
     def reinstall(self) -> None:

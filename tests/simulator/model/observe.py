@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
-from sealcluster.core.paths import API_SERVER_FILES
+from sealcluster.core.paths import API_SERVER_FILES, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, etc_hosts, image_content, kubelet
 from simulator.model.control_plane import etcd_version
@@ -94,7 +94,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         generation=machine.generation,
         kubelet_flags=machine.kubelet_flags,
         kubelet_patch=machine.files.text(kubelet.OWN_PATCH),
-        has_kubelet_defaults=machine.files.exists(kubelet.DEFAULTS_PATCH),
+        has_protection_mark=machine.files.exists(PROTECTION_MARK),
         kubelet_capacity=kubelet.proven_config(machine),
         node_address="".join(machine.node_ips[:1]),
         node_ipv6="".join(machine.node_ips[1:]),

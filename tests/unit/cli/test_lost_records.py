@@ -106,6 +106,7 @@ def test_the_hosts_of_an_earlier_release_are_enough_and_are_left_alone(cli, rele
     assert steps_since(cli, started) == set()
     assert (cli.state / "default/pki/registry-password").read_text() == password
     assert (record(cli).inventory, record(cli).hardened) == (before.inventory, before.hardened)
+    assert record(cli).protects_hosts == before.protects_hosts
 
 
 @pytest.mark.thorough

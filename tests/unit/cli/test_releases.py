@@ -12,6 +12,7 @@ from labkit.manifests import ROOT
 from sealcluster import api
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.state.records import Records
+from sealcluster.core.paths import PROTECTION_MARK
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
@@ -55,6 +56,8 @@ def running_cluster(cli, release):
     assert created.code == 0, created.err
     for name, machine in machines.items():
         restore_machine(machine, hosts / "machines" / name)
+        if not record.protects_hosts:  # this release has just written it
+            machine.files.remove(PROTECTION_MARK)
     # The simulator's notation of a kubeconfig is no stored format, and differs between releases.
     kubeconfig = (cli.state / "default/kubeconfig").read_text()
     copy_state_directory(cli, directory)

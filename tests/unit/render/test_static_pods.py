@@ -19,8 +19,8 @@ def lvscare(masters=MASTERS, **more):
     )
 
 
-def haproxy(masters=MASTERS):
-    return haproxy_files(image="sealos.hub:5000/haproxy:2.6", port=6443, api_servers=masters)
+def haproxy(masters=MASTERS, **more):
+    return haproxy_files(image="sealos.hub:5000/haproxy:2.6", port=6443, api_servers=masters, **more)
 
 
 @pytest.mark.parametrize("file", [*lvscare(), *haproxy()], ids=lambda file: Path(file.path).name)
@@ -33,6 +33,12 @@ def test_the_order_of_masters_changes_nothing(render):
     assert len({render(order) for order in itertools.permutations(MASTERS)}) == 1
     assert render(MASTERS * 2) == render()
     assert render(MASTERS[:2]) != render()
+
+
+@pytest.mark.parametrize("render", [lvscare, haproxy])
+def test_a_balancer_that_ends_last_has_the_number_of_its_priority_class(render):
+    usual, last = (yaml.safe_load(render(ends_last=ends_last)[-1].content)["spec"] for ends_last in (False, True))
+    assert last == usual | {"priority": 2000001000, "priorityClassName": "system-node-critical"}
 
 
 def test_masters_are_listed_by_number():

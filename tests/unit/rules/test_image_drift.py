@@ -15,25 +15,36 @@ from sealcluster.rules.image_drift import (
     READ_ONLY,
     REPAIRED,
     SUSPECT_SECONDS,
+    ImageDrift,
     describe_unwatched,
     image_drift,
+    lowered_limits,
 )
+from sealcluster.status.warnings import warnings
 from unit.core.views import journal, running_view
 
 INSTALLED = (ROOTFS_PARTS_JOB, ROOTFS_FILES_JOB, INIT_SCRIPT)
 MAPS, BRIDGE, THEIRS = "vm.max_map_count", "net.bridge.bridge-nf-call-iptables", "/etc/sysctl.d/theirs.conf"
 OUR_LIMIT, OUR_ONE = (SYSCTL_FILE, 262144), (SYSCTL_FILE, 1)
+PANIC, PROTECTED = KernelSetting("kernel.panic", 60, files=((SYSCTL_FILE, 10),)), {"protectKernelDefaults": True}
 
 
-def compare(*settings, steps=INSTALLED, repaired_ago=None, foreign=False, kubelet=None, **content):
+def observed(*settings, steps=INSTALLED, repaired_ago=None, foreign=False, kubelet=None, own=None, **content):
     view = running_view(1, 1)
     view = replace(view, spec=view.spec.model_copy(update={"kubeadm": view.spec.kubeadm.model_copy(update={"kubelet": kubelet or {}})}))
     host = view.hosts["w1"]
     entries = {step: entry for step, entry in host.facts.journal.items() if step not in INSTALLED} | journal(*steps)
     if repaired_ago is not None:
-        entries[KERNEL_JOB] = JournalEntry(KERNEL_JOB, "d", 1, "done", 0, view.clock_of(host) - repaired_ago)
+        repair = ImageDrift(settings={FORWARDING: 1}).kernel_digest
+        entries[KERNEL_JOB] = JournalEntry(KERNEL_JOB, repair, 1, "done", 0, view.clock_of(host) - repaired_ago)
     facts = replace(host.facts, journal=entries, content=ContentFacts(**{"listed": True, "settings": settings, **content}))
-    return image_drift(view, replace(host, facts=facts, entry=replace(host.entry, foreign=foreign)))
+    host = replace(host, spec=host.spec.model_copy(update={"kubelet": own}), facts=facts, entry=replace(host.entry, foreign=foreign))
+    return replace(view, hosts={**view.hosts, "w1": host})
+
+
+def compare(*settings, **more):
+    view = observed(*settings, **more)
+    return image_drift(view, view.hosts["w1"])
 
 
 def outcomes(found):
@@ -59,15 +70,29 @@ def outcomes(found):
         (KernelSetting(MAPS, 65530, writable=False, files=(OUR_LIMIT,)), {}, None, []),
         (KernelSetting(MAPS, 65530), {}, None, []),
         (KernelSetting(MAPS, 999999, files=(OUR_LIMIT, (THEIRS, 999999))), {}, None, []),
-        (KernelSetting(MAPS, 1000, files=(OUR_LIMIT, (THEIRS, 1000))), {}, None, [KEPT]),
-        (KernelSetting("kernel.panic", 60, files=((SYSCTL_FILE, 10),)), {}, None, []),
-        (KernelSetting("kernel.panic", 60, files=((SYSCTL_FILE, 10),)), {"kubelet": {"protectKernelDefaults": True}}, 10, [REPAIRED]),
+        (KernelSetting(MAPS, 1000, files=(OUR_LIMIT, (THEIRS, 1000))), {}, None, []),
+        (PANIC, {}, None, []),
+        (PANIC, {"kubelet": PROTECTED}, 10, [REPAIRED]),
+        (PANIC, {"own": PROTECTED}, 10, [REPAIRED]),
+        (PANIC, {"kubelet": PROTECTED, "own": {"protectKernelDefaults": False}}, None, []),
     ],
 )
 def test_a_kernel_setting_is_written_only_where_that_helps(setting, more, written, said):
     found = compare(setting, **more)
     assert (found.settings.get(setting.name), outcomes(found)) == (written, said)
     assert found.changes_whole_kernel is (written is not None and setting.name != FORWARDING)
+
+
+def test_a_repair_of_forwarding_does_not_blame_the_file_of_another_setting():
+    maps = KernelSetting(MAPS, 262144, files=((THEIRS, 65530), OUR_LIMIT))
+    assert compare(KernelSetting(FORWARDING, 1), maps, repaired_ago=3600).findings == []
+
+
+def test_a_limit_that_the_administrator_has_lowered_is_a_warning():
+    lowered = KernelSetting(MAPS, 1000, files=(OUR_LIMIT, (THEIRS, 1000)))
+    assert f"{THEIRS} lowers {MAPS} from 262144 to 1000 on w1, which may be too low for many pods" in warnings(observed(lowered))
+    assert list(lowered_limits(observed(replace(lowered, value=262144)))) == []
+    assert list(lowered_limits(observed(replace(lowered, files=(OUR_LIMIT,))))) == [], "that one is repaired"
 
 
 def test_a_module_is_loaded_unless_a_file_forbids_it():

@@ -4,12 +4,20 @@ from dataclasses import replace
 
 import pytest
 
+from sealcluster.api import made_from
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import ManagedFile
 from sealcluster.core.images import ImageInfo
 from sealcluster.phases.load_balancer import LoadBalancer
 from sealcluster.render.static_pods import haproxy_files, lvscare_files
-from sealcluster.rules.load_balancer import HAPROXY_MANIFEST, LVSCARE_MANIFEST, balancer_files, balancer_image, balancer_known
+from sealcluster.rules.load_balancer import (
+    HAPROXY_MANIFEST,
+    LVSCARE_MANIFEST,
+    balancer_files,
+    balancer_image,
+    balancer_known,
+    balancer_written,
+)
 from sealcluster.rules.names import digest_of
 from unit.core.views import running_view, spec, view
 
@@ -74,6 +82,26 @@ def test_another_kind_than_the_worker_has_needs_the_images():
     worker = running.hosts["w1"]
     worker = replace(worker, facts=replace(worker.facts, pod_images={HAPROXY_MANIFEST: "r/haproxy:v1"}))
     assert not balancer_known(replace(running, spec=spec(2, 1, endpoint={"loadBalancer": "lvscare"})), worker)
+
+
+@pytest.mark.parametrize("kind", ["lvscare", "haproxy"])
+@pytest.mark.parametrize(
+    ("kubelet", "ends_last"),
+    [
+        ({"shutdownGracePeriod": "30s"}, True),
+        ({"shutdownGracePeriodByPodPriority": [{"priority": 0, "shutdownGracePeriodSeconds": 20}]}, True),
+        ({"shutdownGracePeriod": "0s"}, False),
+    ],
+)
+def test_an_earlier_cluster_with_a_period_for_shutdowns_keeps_its_balancer_until_that_is_written_anyway(kind, kubelet, ends_last):
+    earlier, running = files(kind, "10.0.1.1"), running_view(2, 1)
+    worker = running.hosts["w1"]
+    written = {file.path: ManagedFile(digest_of(file), digest_of(file)) for file in earlier}
+    worker = replace(worker, facts=replace(worker.facts, files=written))
+    wanted = spec(2, 1, endpoint={"loadBalancer": kind, "loadBalancerImage": f"r/{kind}:v1"}, kubeadm={"kubelet": kubelet})
+    here = replace(running, spec=wanted, state=replace(running.state, made_from=made_from(wanted)), hosts={**running.hosts, "w1": worker})
+    assert balancer_written(here, worker)
+    assert (balancer_files(here, worker) != earlier) is ends_last
 
 
 def test_a_worker_with_an_external_load_balancer_gets_no_files():

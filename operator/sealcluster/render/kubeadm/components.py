@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from sealcluster.api.remedies import KUBEADM_KUBELET, worded
 from sealcluster.render.kubeadm.inputs import ClusterInputs, Document, FieldError, ProxyMode
 
 KUBELET_API = "kubelet.config.k8s.io/v1beta1"
@@ -90,7 +91,7 @@ def check_host_kubelet(document: Document, minor: int, where: str) -> None:
     """Raise FieldError if this minor cannot take these settings of a single host."""
     if minor < HOST_SETTINGS_SINCE:
         problem = f"requires Kubernetes v1.{HOST_SETTINGS_SINCE} or later, this cluster is v1.{minor}"
-        raise FieldError(where, problem, remedy="remove it, or set the fields for all hosts in spec.kubeadm.kubelet")
+        raise FieldError(where, problem, remedy=worded("remove it, or set the fields for all hosts in {}", KUBEADM_KUBELET))
     check_kubelet(document, minor, where, strict=True)
 
 

@@ -36,6 +36,10 @@ def reservation(memory_mib: int, cpus: int) -> dict[str, str]:
     return {"cpu": f"{millicores}m", "memory": f"{memory}Mi"}
 
 
+SMALLEST_RESERVATION = reservation(0, 0)
+"""What a host without a patch gets."""
+
+
 def protect_cluster(document: dict[str, Any], cluster: ClusterInputs) -> dict[str, Any]:
     """Return our default ClusterConfiguration (v1beta4 form) with a limit for ended pods, if this cluster protects its hosts."""
     if not cluster.protects_hosts:
@@ -51,7 +55,7 @@ def shared_protection(cluster: ClusterInputs) -> dict[str, Any]:
     chosen = (cluster.image_documents.kubelet, cluster.user_documents.kubelet)
     defaults: dict[str, Any] = {}
     if not _chooses_reservation(chosen) and not _has_reservation_flag(cluster):
-        defaults["kubeReserved"] = reservation(0, 0)
+        defaults["kubeReserved"] = dict(SMALLEST_RESERVATION)
     if not _chooses_shutdown(chosen):
         defaults |= _SHUTDOWN
     return defaults

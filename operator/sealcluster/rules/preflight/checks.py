@@ -21,7 +21,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
-from sealcluster.rules.kubelet_settings import own_settings
+from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.commands import how_to_install, needed_commands
 from sealcluster.rules.preflight.disk import MIN_FREE_MIB, check_disks, kubelet_settings_of_image
 from sealcluster.rules.preflight.needs import LATER_NEEDS
@@ -329,9 +329,7 @@ def check_cgroups(view: ClusterView, host: HostView, facts: HostFacts) -> Iterat
 
 def _cgroup_v1_allowed(view: ClusterView, host: HostView) -> bool:
     """Return True if the kubelet is configured to accept cgroup v1. The host's setting overrides the cluster's, and that the image's."""
-    of_image = kubelet_settings_of_image(view).get("failCgroupV1")
-    of_cluster = view.spec.kubeadm.kubelet.get("failCgroupV1", of_image)
-    return own_settings(host).get("failCgroupV1", of_cluster) is False
+    return effective_setting(view, host, "failCgroupV1", kubelet_settings_of_image(view)) is False
 
 
 def _check_resources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:

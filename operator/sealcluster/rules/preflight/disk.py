@@ -15,7 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS
 from sealcluster.render.kubeadm.documents import parse_documents
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
-from sealcluster.rules.kubelet_settings import own_settings
+from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.report_line import Check
 
 MIN_FREE_MIB = 2048
@@ -103,9 +103,5 @@ def _installation_mib(view: ClusterView, host: HostView) -> int:
 
 def _eviction_thresholds(view: ClusterView, host: HostView) -> dict[str, Any]:
     """Merge evictionHard as the kubelet's configuration does: our defaults, the image, the cluster, then the host."""
-    thresholds: dict[str, Any] = {}
-    for settings in (KUBELET_DEFAULTS, kubelet_settings_of_image(view), view.spec.kubeadm.kubelet, own_settings(host)):
-        layer = settings.get("evictionHard")
-        if isinstance(layer, dict):
-            thresholds.update(layer)
-    return thresholds
+    thresholds = effective_setting(view, host, "evictionHard", KUBELET_DEFAULTS, kubelet_settings_of_image(view))
+    return thresholds if isinstance(thresholds, dict) else {}

@@ -16,7 +16,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
-from sealcluster.rules.kubelet_settings import own_settings, settings_error
+from sealcluster.rules.kubelet_settings import effective_setting, settings_error
 from sealcluster.rules.load_balancer import HAPROXY, balancer
 from sealcluster.rules.preflight.commands import how_to_install
 from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
@@ -72,7 +72,7 @@ def _file_names_in(images: Sequence[ImageInfo]) -> set[str]:
 
 def _check_swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Warn of swap that the spec does not allow. It is no error, because most images turn swap off."""
-    fails_with_swap = own_settings(host).get("failSwapOn", view.spec.kubeadm.kubelet.get("failSwapOn"))
+    fails_with_swap = effective_setting(view, host, "failSwapOn")
     if facts.swap_mib and fails_with_swap is not False:
         consequence = "kubelet does not start unless the image turns swap off or allows it"
         yield Check(

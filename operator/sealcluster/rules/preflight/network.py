@@ -9,13 +9,14 @@ from itertools import chain
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.network import LoadBalancer, ProxyMode
-from sealcluster.api.remedies import POD_SUBNET, SERVICE_SUBNET, worded
+from sealcluster.api.remedies import KUBEADM_KUBELET, POD_SUBNET, SERVICE_SUBNET, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT
 from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.firewall import opening
+from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
 
 KUBELET_PORT = 10250
@@ -119,7 +120,7 @@ def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: 
 def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that CoreDNS can run on an unclaimed host. It ends if it has no name server to forward to, or if it would forward to itself."""
     kubeadm = view.spec.kubeadm
-    has_own_file = "resolvConf" in kubeadm.kubelet
+    has_own_file = effective_setting(view, host, "resolvConf") is not None
     lacks_coredns = not {"addon", "addon/coredns"}.isdisjoint(map(str, kubeadm.init.get("skipPhases") or ()))
     if host.claimed or facts.pod_nameservers is None or has_own_file or lacks_coredns:
         return
@@ -133,7 +134,9 @@ def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts)
         value=" ".join(facts.pod_nameservers),
         level=WARNING if view.initialized else ERROR,  # a running cluster may have a CoreDNS that forwards elsewhere
         message=f"the host's resolv.conf {cause}",
-        remedy="name only servers that pods can reach there, or put such a file on every host and set spec.kubeadm.kubelet.resolvConf to it",
+        remedy=worded(
+            "name only servers that pods can reach there, or put such a file on every host and set resolvConf to it in {}", KUBEADM_KUBELET
+        ),
     )
 
 

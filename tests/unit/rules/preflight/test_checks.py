@@ -167,6 +167,14 @@ def test_the_resolver_of_a_host_does_not_matter_if_coredns_does_not_get_it(kubea
     assert reasons(preflight(replace(here, spec=spec(1, 1, kubeadm=kubeadm)))) == set()
 
 
+def test_a_hosts_own_resolv_conf_counts_for_that_host_alone():
+    here = cluster(pod_nameservers=("127.0.0.1",))
+    w1 = here.hosts["w1"]
+    hosts = {name: replace(other, facts=replace(other.facts, pod_nameservers=("127.0.0.1",))) for name, other in here.hosts.items()}
+    hosts["w1"] = replace(hosts["w1"], spec=w1.spec.model_copy(update={"kubelet": {"resolvConf": "/etc/pods.conf"}}))
+    assert [check.host for check in preflight(replace(here, hosts=hosts)) if check.blocks] == ["m1"]
+
+
 def test_a_resolver_on_loopback_only_warns_in_a_running_cluster():
     (found,) = [check for check in preflight(newcomer("worker", pod_nameservers=("127.0.0.1",))) if check.id == "pod-resolver"]
     assert (found.ok, found.blocks) == (False, False)

@@ -112,7 +112,7 @@ show fence "$S/fence"
 show generation "$S/generation"
 show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
 show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
-[ -d "$S/patches/1-defaults" ] && section kubelet-defaults
+[ -e "$S/protects-hosts" ] && section protects-hosts
 section kubelet-capacity
 # Until the kubelet has started with new settings, the former ones count.
 for f in "$S/kubelet-former/config.yaml" "$R/var/lib/kubelet/config.yaml"; do
