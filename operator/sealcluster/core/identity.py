@@ -6,6 +6,10 @@ import json
 from dataclasses import asdict, dataclass
 
 NO_AGENT = "none"
+AGENT = "ssh-agent"
+IDENTITY = "ssh-identity"
+OF_THIS_COMPUTER = (AGENT, IDENTITY)
+"""Keys of a Secret that name the user's agent and key files. The cluster has no say in them."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,10 +23,6 @@ LOCAL_LOGIN = "cli"
 """Name of the Secret that the command line's login options fill."""
 OF_THE_OPERATOR = (RESTORE_ANNOTATION, RETRY_ANNOTATION, TAKEN_BACK_ANNOTATION, "kubectl.kubernetes.io/last-applied-configuration")
 """Annotations that stay in the cluster. A restore that the operator has refused must not begin with the next command."""
-AGENT = "ssh-agent"
-IDENTITY = "ssh-identity"
-OF_THIS_COMPUTER = (AGENT, IDENTITY)
-"""Keys of a Secret that name the user's agent and key files. The cluster has no say in them."""
 
 Texts = Mapping[tuple[str, str], Mapping[str, str]]
 """Secrets and ConfigMaps of users by (kind, name)."""

@@ -11,10 +11,11 @@ from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.identity import AGENT, IDENTITY
 from sealcluster.core.objects import short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.plan import Action, PhasePlan, Problem
-from sealcluster.core.sides import AGENT, IDENTITY, Texts, operator_spec
+from sealcluster.core.sides import Texts, operator_spec
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind

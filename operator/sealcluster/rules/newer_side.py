@@ -15,8 +15,9 @@ from sealcluster.api import SealCluster, SealClusterSpec, validate_change
 from sealcluster.api.validation.spec import validate
 from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation
+from sealcluster.core.identity import OF_THIS_COMPUTER
 from sealcluster.core.ports import PKI
-from sealcluster.core.sides import LOCAL_LOGIN, OF_THIS_COMPUTER, Document, Side, Texts, document_of, operator_secret, operator_spec
+from sealcluster.core.sides import LOCAL_LOGIN, Document, Side, Texts, document_of, operator_secret, operator_spec
 from sealcluster.core.state import StateRecord
 from sealcluster.rules.generations import has_texts, superseded
 from sealcluster.rules.merge import changed_paths, three_way

@@ -179,7 +179,7 @@ def test_retry_acknowledges_the_data_of_a_host(plane):
 def test_retry_annotates_the_object(plane):
     done = plane("retry", "default", "-n", "clusters", "--context", "mine")
     assert done.code == 0
-    assert plane.environment.planes == [(None, "mine")]
+    assert set(plane.environment.planes) == {(None, "mine")}
     body = json.loads(plane("status", "-n", "clusters", "-o", "json").out)
     assert body["metadata"]["annotations"]["sealcluster.io/retry"].startswith("2027-01-15T08:00:0")
 

@@ -81,6 +81,8 @@ async def test_pods_of_the_network_that_a_shutdown_has_ended_are_not_unready(api
 
 @pytest.mark.parametrize(("kind", "is_named"), [("Deployment", False), ("Job", True)])
 async def test_a_failed_pod_explains_only_a_job(api, kind, is_named):
-    api.will((200, ENDED_PODS), 404)
+    failed = left_by_a_shutdown("Failed", 137)
+    del failed["status"]["reason"]  # it has failed by itself
+    api.will((200, {"items": [failed]}), 404)
     problem = await first_pod_error(KubeClient(api.transport), {"kind": kind, "metadata": {"namespace": "shop"}, "spec": SELECTOR})
     assert (problem is not None) == is_named

@@ -18,7 +18,8 @@ from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.core.errors import TerminalError, invalid_spec
-from sealcluster.core.sides import OF_THIS_COMPUTER, Texts, operator_secret, operator_spec, with_operator_login
+from sealcluster.core.identity import OF_THIS_COMPUTER
+from sealcluster.core.sides import Texts, operator_secret, operator_spec, with_operator_login
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece

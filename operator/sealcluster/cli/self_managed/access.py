@@ -23,12 +23,13 @@ from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.identity import OF_THIS_COMPUTER
 from sealcluster.core.key_files import KEY_FILES
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay
 from sealcluster.core.presence import Presence, absent, unknown
 from sealcluster.core.records_copy import NewerFormat, RecordsCopy
-from sealcluster.core.sides import OF_THIS_COMPUTER, local_form
+from sealcluster.core.sides import local_form
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import Report, lost_records
 from sealcluster.engine.connections import FirstHostKeys, target
