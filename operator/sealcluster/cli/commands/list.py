@@ -51,9 +51,8 @@ def list_clusters(context: Context, management: ManagementOptions, output: Forma
     else:
         titles, place = ("CLUSTER",), f"clusters in {context.common.root}"
         rows = [_of_records(context, name) for name in cluster_names(context.common.root)]
-    for row in rows:
-        if row.presence and row.presence.is_absent:
-            row.fields["lastSeen"] = ConditionType.STALLED.value  # as `status` shows it
+    for row in (row for row in rows if row.presence and row.presence.is_absent):
+        row.fields["lastSeen"] = ConditionType.STALLED.value  # as `status` shows it
     for presence in dict.fromkeys(row.presence for row in rows if row.presence and row.presence.message):
         names = ", ".join(row.fields["name"] for row in rows if row.presence == presence)
         print_message(f"{names}: {presence.message}", presence.remedy)

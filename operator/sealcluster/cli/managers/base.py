@@ -115,8 +115,7 @@ class Manager(ABC):
     def require_changeable(self, doing: str) -> None:  # noqa: B027 - only a cluster that was handed away is not
         """Raises TerminalError if no command can change the cluster this way."""
 
-    @abstractmethod
-    def require_control(self, doing: str, command: str) -> None:
+    def require_control(self, doing: str, command: str) -> None:  # noqa: B027 - an outside operator always can
         """Raises TerminalError if this manager cannot do what stops the cluster's API. `command` does it after a take-back."""
 
     @abstractmethod

@@ -215,9 +215,6 @@ class OutsideOperator(Manager):
     def unfinished(self, annotation: str, phase: str) -> str:
         return unfinished_request(self._reported.status, self.body["metadata"].get("annotations") or {}, annotation, phase)
 
-    def require_control(self, doing: str, command: str) -> None:
-        """Raises nothing: this operator does not need the cluster's API."""
-
     def request(self, wish: Wish, wait: WaitOptions, output: Format = Format.TEXT) -> None:
         self._check_lost_hosts(wait)
         presence, waits = self._reported.presence, wait.timeout is not None
