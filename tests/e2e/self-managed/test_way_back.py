@@ -85,7 +85,7 @@ def a_deleted_namespace_cleans_no_host(own):
     own.command("status")
     node = own.cluster.get("node", "default-m1")["metadata"]["uid"]
     own.cluster.kubectl("delete", "namespace", OWN[1], "--wait=false")
-    wait_for("the user's Secrets to go", lambda: "default-ssh" not in own.cluster.kubectl("get", "secrets", *INSIDE), 180, every=2)
+    wait_for("the user's Secrets to go", lambda: "default-ssh" not in own.cluster.kubectl("get", "secrets", *INSIDE).split(), 180, every=2)
     assert own.cluster.get("namespace", OWN[1])["status"]["phase"] == "Terminating"
     comes_back(own)
     assert own.cluster.get("node", "default-m1")["metadata"]["uid"] == node
