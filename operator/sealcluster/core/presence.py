@@ -21,11 +21,18 @@ class Presence:
     operator: Operator = Operator.PRESENT
     message: str = ""
     remedy: str = ""
+    is_starting: bool = False
+    """True if the operator is absent, but its Deployment wants a pod. A command then gives it time."""
 
     @property
     def is_absent(self) -> bool:
         """True if it is certain that nobody looks after the cluster."""
         return self.operator is Operator.ABSENT
+
+    @property
+    def is_gone(self) -> bool:
+        """True if it is absent, and nothing is known to bring it back."""
+        return self.is_absent and not self.is_starting
 
 
 def absent(why: str, remedy: str) -> Presence:

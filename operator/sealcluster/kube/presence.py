@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
 from sealcluster.core.errors import SealError
-from sealcluster.core.presence import Presence, absent, unknown
+from sealcluster.core.presence import Operator, Presence, absent, unknown
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Refused
 from sealcluster.kube.lease import Lease, LeaseStore
@@ -34,7 +35,12 @@ class PresenceReader:
         """Return the answer for each SealCluster. Each Lease is read once."""
         leases: dict[str, Lease | Presence] = {}
         for name in {lease_of(body) for body in bodies}:
-            leases[name] = await self._living_lease(client, name)
+            found = await self._living_lease(client, name)
+            if isinstance(found, Presence) and found.is_absent:  # the chart gives the Deployment the name of the Lease
+                namespace, _, short_name = name.partition("/")
+                deployment = await by_deployment(client, namespace, short_name)
+                found = replace(found, is_starting=deployment.is_starting or deployment.operator is Operator.PRESENT)
+            leases[name] = found
         return [_for_object(body, leases[lease_of(body)]) for body in bodies]
 
     async def _living_lease(self, client: KubeClient, name: str) -> Lease | Presence:
@@ -79,13 +85,14 @@ def lease_of(body: Body) -> str:
 
 
 async def by_deployment(client: KubeClient, namespace: str, name: str) -> Presence:
-    """Return the answer for an operator that has named no Lease, because it is of an earlier release or has not started yet."""
+    """Return what its Deployment tells of an operator. One of an earlier release, or one that has not started yet, names no Lease."""
     try:
         found = await client.find(DEPLOYMENTS, name, namespace)
     except SealError as error:
         return unknown(error.message)
     if found is None or not (found.get("status") or {}).get("readyReplicas"):
-        return absent(f"no pod of the Deployment {namespace}/{name} is ready", _look_at_operator(namespace))
+        answer = absent(f"no pod of the Deployment {namespace}/{name} is ready", _look_at_operator(namespace))
+        return replace(answer, is_starting=found is not None and found["spec"].get("replicas") != 0)
     return Presence()
 
 

@@ -17,7 +17,7 @@ from sealcluster.cli.options import CommonOptions
 from sealcluster.controller.manager import Manager
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.kube.resources import DEPLOYMENTS, SEALCLUSTERS
 from simulator.model.images import CNI, ROOTFS
 
 from .own_cluster import OwnCluster, operate
@@ -248,6 +248,19 @@ def test_a_dead_operator_is_named_first_and_nobody_waits_for_it(managed, manager
     cluster.start_operator()
     cluster.pass_time(30)
     assert cluster("status --exit-code").code == 0
+
+
+@pytest.mark.parametrize("manager", ["outside", "own"])
+def test_a_command_waits_for_an_operator_whose_pod_is_being_replaced(managed, manager):
+    cluster = managed(manager)
+    namespace = OPERATOR_NAMESPACE if cluster.own else LEASE[0]
+    deployment = {"metadata": {"name": "sealcluster"}, "spec": {"replicas": 1}}
+    cluster.environment.run(KubeClient(cluster.environment.kube).create(DEPLOYMENTS, deployment, namespace))
+    cluster.kill_operator()
+    cluster.pass_time(45)
+    cluster.environment.loop.call_later(90, cluster.start_operator)
+    done = cluster("retry --timeout 1h")
+    assert (done.code, "waiting for the operator to start" in done.err) == (0, True), done.err
 
 
 def test_a_refused_update_of_the_operator_leaves_the_cluster_with_it(managed, monkeypatch):

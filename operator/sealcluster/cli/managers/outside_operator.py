@@ -218,7 +218,7 @@ class OutsideOperator(Manager):
     def request(self, wish: Wish, wait: WaitOptions, output: Format = Format.TEXT) -> None:
         self._check_lost_hosts(wait)
         presence, waits = self._reported.presence, wait.timeout is not None
-        if waits and presence.is_absent:
+        if waits and presence.is_gone:
             raise nobody(f"changing {self.name}", presence)
         asked = {**wish.annotations, **(retry_annotation(self.context) if waits else {})}
         self._operator.annotate(asked, wait)

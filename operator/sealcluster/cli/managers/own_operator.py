@@ -118,7 +118,7 @@ class OwnOperator(LocalManager):
         if self._reading is None:
             with cluster_lock.hold(self.records.directory, command):
                 transfer.hand_over(self.context, self.records)
-        elif self.presence().is_absent:
+        elif self.presence().is_gone:
             raise nobody(f"changing {self.name}", self.presence())
         return True
 
