@@ -216,6 +216,7 @@ def test_the_operators_rights_in_the_whole_cluster() -> None:
 
 def test_the_operators_rights_in_some_namespaces() -> None:
     manifests = render("--set", IMAGE, "--set", "watch.namespaces={team-a,team-b},rbac.aggregate=false")
+    manifests = [m for m in manifests if m["metadata"]["name"] != "sealcluster-lease"]  # see the test of the Lease
     roles = [m for m in manifests if m["kind"] == "Role"]
     bindings = [m for m in manifests if m["kind"] == "RoleBinding"]
     assert [(m["metadata"]["namespace"], rights(m)) for m in roles] == [("team-a", RIGHTS), ("team-b", RIGHTS)]
@@ -227,15 +228,16 @@ def test_the_operators_rights_in_some_namespaces() -> None:
 
 def test_argo_cds_secrets_are_the_operators_only_if_that_is_wanted() -> None:
     manifests = render("--set", f"{IMAGE},argocd.namespace=argocd")
-    role, binding = only(manifests, "Role"), only(manifests, "RoleBinding")
+    role, binding = only(manifests, "Role", "sealcluster-argocd"), only(manifests, "RoleBinding", "sealcluster-argocd")
     assert rights(role) == [("", "secrets", {"get", "list", "create", "patch", "delete"})]
     assert role["metadata"]["namespace"] == binding["metadata"]["namespace"] == "argocd"
     assert rights(only(manifests, "ClusterRole", "sealcluster")) == RIGHTS
-    assert "Role" not in {m["kind"] for m in render("--set", IMAGE)}
+    assert only(render("--set", IMAGE), "Role")["metadata"]["name"] == "sealcluster-lease"
 
 
-def test_replicas_may_write_their_one_lease() -> None:
-    manifests = render("--set", f"{IMAGE},operator.replicas=2")
+@pytest.mark.parametrize(("replicas", "setting"), [(1, "SEALCLUSTER_HEARTBEAT"), (2, "SEALCLUSTER_LEASE")])
+def test_the_operator_may_write_its_one_lease(replicas: int, setting: str) -> None:
+    manifests = render("--set", f"{IMAGE},operator.replicas={replicas}")
     role, binding = only(manifests, "Role"), only(manifests, "RoleBinding")
     leases = {
         "apiGroups": ["coordination.k8s.io"],
@@ -245,11 +247,13 @@ def test_replicas_may_write_their_one_lease() -> None:
     }
     assert role["rules"] == [leases]
     assert role["metadata"]["namespace"] == binding["metadata"]["namespace"] == NAMESPACE
-    assert {"name": "SEALCLUSTER_LEASE", "value": f"{NAMESPACE}/sealcluster"} in container(manifests)["env"]
+    assert {"name": setting, "value": f"{NAMESPACE}/sealcluster"} in container(manifests)["env"]
 
 
-def test_peoples_rights_are_about_sealclusters_only() -> None:
+def test_peoples_rights_are_about_sealclusters_and_the_operators_lease_only() -> None:
     manifests = render("--set", IMAGE)
+    lease = {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "resourceNames": ["sealcluster"], "verbs": ["get"]}
+    assert only(manifests, "ClusterRole", "sealcluster-view")["rules"].pop() == lease
     for name, verbs in (
         ("sealcluster-view", {"get", "list", "watch"}),
         ("sealcluster-edit", {"create", "update", "patch", "delete", "deletecollection"}),
@@ -282,11 +286,7 @@ def test_only_replicas_with_a_lease_run_side_by_side() -> None:
     assert "SEALCLUSTER_LEASE" not in {variable["name"] for variable in container(alone)["env"]}
     assert only(both, "Deployment")["spec"]["strategy"]["type"] == "RollingUpdate"
     assert only(both, "PodDisruptionBudget")["spec"]["maxUnavailable"] == 1
-    assert {manifest["kind"] for manifest in both} - {manifest["kind"] for manifest in alone} == {
-        "PodDisruptionBudget",
-        "Role",
-        "RoleBinding",
-    }
+    assert {manifest["kind"] for manifest in both} - {manifest["kind"] for manifest in alone} == {"PodDisruptionBudget"}
 
 
 def test_replicas_need_a_store_that_all_can_mount() -> None:

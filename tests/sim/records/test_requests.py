@@ -16,6 +16,8 @@ from sealcluster.api import (
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
     SNAPSHOT_ANNOTATION,
 )
+from sealcluster.cli.context import Context
+from sealcluster.cli.options import CommonOptions
 from sealcluster.core.authorities import certificates, rotating
 from sealcluster.core.requests import UNLESS_RUNNING
 from sealcluster.core.state import StateRecord
@@ -164,14 +166,10 @@ def test_retire_ends_the_replacement_on_record_whatever_annotations_are_left(mon
         await sim.until(lambda r: any(p.reason == "AwaitingApproval" for p in r.problems))
         new = certificates(sim.management.pki.ca)[-2]
         annotate(sim, left)
-        managed = SimpleNamespace(
-            is_selected=lambda *_: True,
-            read_annotations=lambda *_: ("demo", left),
-            annotate=lambda _context, _management, _name, wanted, _lost: annotate(sim, {**left, **wanted}),
-        )
-        monkeypatch.setattr(command, "managed_cluster", managed)
-        monkeypatch.setattr(command, "make_context", lambda *_: SimpleNamespace(environment=sim.model))
-        command.rotate_authorities(None, SimpleNamespace(lost_hosts={}), None, None, "demo", retire=True, yes=True)
+        manager = SimpleNamespace(name="demo", cluster=list, request=lambda wish, _wait: annotate(sim, {**left, **wish.annotations}))
+        monkeypatch.setattr(command, "manager_of", lambda *_: manager)
+        monkeypatch.setattr(command, "make_context", lambda *_: Context(sim.model, CommonOptions(), "kubectl-seal"))
+        command.rotate_authorities(None, None, None, None, "demo", retire=True, yes=True)
         await sim.settled()
         await asyncio.sleep(10 * MINUTE)
         assert not rotating(sim.management.pki)
