@@ -13,7 +13,7 @@ metadata:
 spec:
   replicas: 0
   strategy:
-    # Stop the old operator before starting the new one: without a Lease, they would fence each other.
+    # Stop the old operator before starting the new one: they do not share, and would fence each other.
     type: Recreate
   revisionHistoryLimit: 3
   selector:
@@ -56,6 +56,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: SEALCLUSTER_HEARTBEAT
+          value: sealcluster-system/sealcluster
         - name: SEALCLUSTER_NAMESPACES
           value: ""
         - name: SEALCLUSTER_LISTEN_ADDRESS

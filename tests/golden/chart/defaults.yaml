@@ -53,6 +53,10 @@ rules:
 - apiGroups: [sealcluster.io]
   resources: [sealclusters]
   verbs: [get, list, watch]
+- apiGroups: [coordination.k8s.io] # tells whether the operator runs
+  resources: [leases]
+  resourceNames: [sealcluster]
+  verbs: [get]
 ---
 # Source: sealcluster/templates/rbac-users.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -120,6 +124,45 @@ subjects:
   name: sealcluster
   namespace: sealcluster-system
 ---
+# Source: sealcluster/templates/rbac-lease.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: sealcluster-lease
+  namespace: sealcluster-system
+  labels:
+    app.kubernetes.io/name: sealcluster
+    app.kubernetes.io/instance: sealcluster
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: sealcluster-0.1.0
+rules:
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [sealcluster]
+  verbs: [get, create, update]
+---
+# Source: sealcluster/templates/rbac-lease.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: sealcluster-lease
+  namespace: sealcluster-system
+  labels:
+    app.kubernetes.io/name: sealcluster
+    app.kubernetes.io/instance: sealcluster
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: sealcluster-0.1.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: sealcluster-lease
+subjects:
+- kind: ServiceAccount
+  name: sealcluster
+  namespace: sealcluster-system
+---
 # Source: sealcluster/templates/service.yaml
 apiVersion: v1
 kind: Service
@@ -157,7 +200,7 @@ metadata:
 spec:
   replicas: 1
   strategy:
-    # Stop the old operator before starting the new one: without a Lease, they would fence each other.
+    # Stop the old operator before starting the new one: they do not share, and would fence each other.
     type: Recreate
   revisionHistoryLimit: 3
   selector:
@@ -200,6 +243,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: SEALCLUSTER_HEARTBEAT
+          value: sealcluster-system/sealcluster
         - name: SEALCLUSTER_NAMESPACES
           value: ""
         - name: SEALCLUSTER_LISTEN_ADDRESS

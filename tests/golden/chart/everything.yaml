@@ -118,6 +118,10 @@ rules:
 - apiGroups: [sealcluster.io]
   resources: [sealclusters]
   verbs: [get, list, watch]
+- apiGroups: [coordination.k8s.io] # tells whether the operator runs
+  resources: [leases]
+  resourceNames: [sealcluster]
+  verbs: [get]
 ---
 # Source: sealcluster/templates/rbac-users.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -48,6 +48,25 @@ metadata:
     team: platform
 automountServiceAccountToken: false
 ---
+# Source: sealcluster/templates/rbac-lease.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: seal-lease
+  namespace: sealcluster-system
+  labels:
+    app.kubernetes.io/name: sealcluster
+    app.kubernetes.io/instance: sealcluster
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: sealcluster-0.1.0
+    team: platform
+rules:
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [seal]
+  verbs: [get, create, update]
+---
 # Source: sealcluster/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -107,6 +126,28 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+---
+# Source: sealcluster/templates/rbac-lease.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: seal-lease
+  namespace: sealcluster-system
+  labels:
+    app.kubernetes.io/name: sealcluster
+    app.kubernetes.io/instance: sealcluster
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: sealcluster-0.1.0
+    team: platform
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: seal-lease
+subjects:
+- kind: ServiceAccount
+  name: seal
+  namespace: sealcluster-system
 ---
 # Source: sealcluster/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -168,7 +209,7 @@ metadata:
 spec:
   replicas: 1
   strategy:
-    # Stop the old operator before starting the new one: without a Lease, they would fence each other.
+    # Stop the old operator before starting the new one: they do not share, and would fence each other.
     type: Recreate
   revisionHistoryLimit: 3
   selector:
@@ -212,6 +253,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: SEALCLUSTER_HEARTBEAT
+          value: sealcluster-system/seal
         - name: SEALCLUSTER_NAMESPACES
           value: "team-a,team-b"
         - name: SEALCLUSTER_LISTEN_ADDRESS
