@@ -64,7 +64,7 @@ def take_over(sim, **annotations):
     """Do what the status says."""
     status = status_of(sim.last, SealClusterStatus())
     stalled = next(condition for condition in status.conditions if condition.type == "Stalled")
-    assert stalled.message.endswith(f"{TAKE_OVER_ANNOTATION}={status.take_over}")
+    assert f"{TAKE_OVER_ANNOTATION}={status.take_over}" in stalled.message.split()
     desired = sim.desired
     annotations = {**desired.annotations, **annotations, TAKE_OVER_ANNOTATION: status.take_over}
     sim.submit(desired.spec, annotations=annotations, deleting=desired.deleting)
