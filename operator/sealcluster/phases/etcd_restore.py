@@ -80,7 +80,7 @@ from sealcluster.rules.etcd.restore_checks import (
     lost_quorum_problems,
     obstacle,
     reason_to_await_kubelets,
-    restore_command_line_remedy,
+    restore_from_outside,
     second_cluster_problems,
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
@@ -208,7 +208,7 @@ def _final_refusal(view: ClusterView) -> tuple[Problem, ...]:
     if not why:
         return ()
     if view.inside:
-        from_outside = restore_command_line_remedy(view.name, view.annotations[RESTORE_ANNOTATION])
+        from_outside = restore_from_outside(view, view.annotations[RESTORE_ANNOTATION])
         remedy = f"remove the annotation {RESTORE_ANNOTATION}, or {from_outside}"
     else:
         remedy = remedy_after_refusal(view, RESTORE_ANNOTATION)

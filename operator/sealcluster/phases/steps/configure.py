@@ -27,36 +27,34 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
     try:
         await context.executor.run(host.name, job, reason=Reason.SETTINGS_FAILED)
     except JobFailed as error:
-        if error.exit_code == KUBELET_REFUSED:
-            raise _refusal_of_kubelet(host, error) from error
-        if error.exit_code != FILES_REFUSED:
+        if error.exit_code not in (KUBELET_REFUSED, FILES_REFUSED):
             raise
-        part = "control plane" if view.spec.kubeadm.etcd_tuning else "API server"
-        texts = "the texts that spec.apiServer refers to, or of " if view.updates.api_server_files else ""
+        cause, remedy = _refusal_of_kubelet(host) if error.exit_code == KUBELET_REFUSED else _refusal_of_control_plane(view, host)
         raise TerminalError(
-            f"{host.name} has returned to its former settings, because its {part} refused the new ones: {error.message}",
+            f"{cause}: {error.message}",
             reason=Reason.SETTINGS_FAILED,
             host=host.name,
             step=SETTINGS_JOB,
             exit_code=error.exit_code,
             output=error.output,
-            remedy=worded("correct or undo the change of {}{}", texts, KUBEADM_CLUSTER),
+            remedy=remedy,
         ) from error
 
 
-def _refusal_of_kubelet(host: HostView, error: JobFailed) -> TerminalError:
-    """Return the error of a host whose kubelet runs with its former settings again."""
+def _refusal_of_control_plane(view: ClusterView, host: HostView) -> tuple[str, str]:
+    """Return the cause and the remedy for a host whose API server or etcd runs with its former settings again."""
+    part = "control plane" if view.spec.kubeadm.etcd_tuning else "API server"
+    texts = "the texts that spec.apiServer refers to, or of " if view.updates.api_server_files else ""
+    cause = f"{host.name} has returned to its former settings, because its {part} refused the new ones"
+    return cause, worded("correct or undo the change of {}{}", texts, KUBEADM_CLUSTER)
+
+
+def _refusal_of_kubelet(host: HostView) -> tuple[str, str]:
+    """Return the cause and the remedy for a host whose kubelet runs with its former settings again."""
     has_own_settings = bool(host.kubelet_text) or (host.facts is not None and bool(host.facts.kubelet_patch))
     fields = f"{own_field(host)} or spec.kubeadm.kubelet" if has_own_settings else "spec.kubeadm.kubelet"
-    return TerminalError(
-        f"the kubelet of {host.name} has returned to its former settings, because it refused the new ones: {error.message}",
-        reason=Reason.SETTINGS_FAILED,
-        host=host.name,
-        step=SETTINGS_JOB,
-        exit_code=error.exit_code,
-        output=error.output,
-        remedy=f"correct or undo the change of {fields}",
-    )
+    cause = f"the kubelet of {host.name} has returned to its former settings, because it refused the new ones"
+    return cause, f"correct or undo the change of {fields}"
 
 
 def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:

@@ -33,7 +33,6 @@ from sealcluster.rules.etcd.restore import (
 )
 from sealcluster.rules.host_removal import acknowledged, acknowledgement, out_of_reach, replaced
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
-from sealcluster.rules.self_management import command_line_remedy
 
 RESTART_SECONDS = 120.0
 """The time that an API server gets to answer again after the update of its host."""
@@ -72,13 +71,13 @@ def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
     """Require that the operator does not run in the cluster that it restores."""
     if not view.inside:
         return None
-    remedy = restore_command_line_remedy(view.name, request)
+    remedy = restore_from_outside(view, request)
     return Obstacle("the operator runs in this cluster, and would stop its own API", remedy)
 
 
-def restore_command_line_remedy(name: str, request: str) -> str:
+def restore_from_outside(view: ClusterView, request: str) -> str:
     """Return the remedy for a restore of a cluster that manages itself."""
-    return command_line_remedy(name, f"sealcluster restore {name} --snapshot {request.partition('@')[0].strip()}")
+    return f"do it with the command line: {restore_command(view, request)}"
 
 
 def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:
