@@ -20,6 +20,8 @@ from typing import Any
 import scale_hosts
 import yaml
 
+from sealab.plane.ports import free_port
+
 HERE = Path(__file__).resolve().parent
 CRD = HERE.parents[1] / "crds" / "sealclusters.sealcluster.io.yaml"
 TICK = os.sysconf("SC_CLK_TCK")
@@ -104,15 +106,16 @@ def _operator(home: Path, port: int, clusters: int, idle: float, running: list[s
         "current-context": "bench",
     }
     (home / "kubeconfig").write_text(yaml.safe_dump(config))
+    probes = free_port()
     settings = {
         "SEALCLUSTER_KUBECONFIG": str(home / "kubeconfig"),
         "SEALCLUSTER_LISTEN_ADDRESS": "127.0.0.1",
-        "SEALCLUSTER_LISTEN_PORT": str(port + 1),
+        "SEALCLUSTER_LISTEN_PORT": str(probes),
         "SEALCLUSTER_LOG_LEVEL": "WARNING",
     }
     began = time.monotonic()
     child = _child(running, "scale_operator.py", str(home / "model"), str(home / "wire"), **settings)
-    while (seen := _ready(port + 1)) < clusters:
+    while (seen := _ready(probes)) < clusters:
         assert child.poll() is None, "the operator ended"
         assert time.monotonic() - began < LIMIT, f"{seen} of {clusters} clusters are ready"
         time.sleep(2)

@@ -3,7 +3,6 @@
 import os
 import re
 import signal
-import socket
 import subprocess
 import sys
 import urllib.request
@@ -11,6 +10,7 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+from sealab.plane.ports import free_port
 from sealcluster.controller.settings import Settings
 
 
@@ -88,12 +88,6 @@ class Operator:
         """Sends SIGCONT."""
         assert self.process is not None
         self.process.send_signal(signal.SIGCONT)
-
-
-def free_port() -> int:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return int(free.getsockname()[1])
 
 
 def settings_from(environment):

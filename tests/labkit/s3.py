@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sealab.gobuild import binary
+from sealab.plane.ports import free_port
 
 BUCKET = "backups"
 ACCESS, SECRET = "lab-id", "lab-secret-key"
@@ -43,8 +44,7 @@ class Server:
 def s3_server(folder: Path, address: str = "127.0.0.1", *, certificate: tuple[Path, Path] | None = None) -> Iterator[Server]:
     """Serve `folder` on a free port of this address. `certificate`: its file and that of its key, for TLS."""
     (folder / BUCKET).mkdir(parents=True, exist_ok=True)
-    with socket.create_server((address, 0)) as probe:
-        port = probe.getsockname()[1]
+    port = free_port()
     tls = ["--cert", certificate[0], "--key", certificate[1]] if certificate else []
     command = [binary("versitygw"), "--port", f"{address}:{port}", "--quiet", *tls, "posix", folder]
     login = {"ROOT_ACCESS_KEY": ACCESS, "ROOT_SECRET_KEY": SECRET}

@@ -5,12 +5,12 @@ import functools
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from sealab.plane.ports import free_port
 from sealab.requirements import find_or_install
 
 
@@ -18,12 +18,6 @@ from sealab.requirements import find_or_install
 def server() -> str:
     """Path of sshd. It is installed if missing, and only tests start it."""
     return find_or_install("sshd", "openssh-server", "ssh", print)
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
 
 
 def new_key(path: Path, kind: str = "ed25519", *options: str) -> str:

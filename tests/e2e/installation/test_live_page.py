@@ -10,7 +10,7 @@ import pytest
 from labkit.browser import Page, browser
 from labkit.live_page import FAILING, StaticReader, cluster, self_signed, served
 from labkit.manifests import ROOT
-from labkit.operator_process import free_port
+from sealab.plane.ports import free_port
 
 PICTURES = ROOT / "docs/pictures"
 LIVE = "document.getElementById('connection').textContent === 'live'"

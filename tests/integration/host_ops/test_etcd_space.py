@@ -1,11 +1,11 @@
 """A real etcd that is full is seen as such, shrinks, and accepts writes again."""
 
-import socket
 import subprocess
 
 import pytest
 
 from sealab.gobuild import binaries
+from sealab.plane.ports import free_port
 from sealcluster.core.facts import EtcdAlarm
 from sealcluster.core.ops import ClearSpaceAlarm, DefragmentEtcd
 from sealcluster.core.ports import FactsQuery
@@ -25,9 +25,7 @@ exec @ETCDCTL@ "$@"
 
 
 def free_url():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"http://127.0.0.1:{probe.getsockname()[1]}"
+    return f"http://127.0.0.1:{free_port()}"
 
 
 @pytest.fixture

@@ -4,13 +4,13 @@ import fcntl
 import os
 import re
 import signal
-import socket
 import subprocess
 from dataclasses import replace
 
 import pytest
 
 from sealab.gobuild import binaries
+from sealab.plane.ports import free_port
 from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ops import SetSafeguards, SnapshotSchedule, TakeSnapshot
 from sealcluster.core.ports import FactsQuery
@@ -31,12 +31,6 @@ done
 @REAL@ --endpoints=http://127.0.0.1:@PORT@ "$@" || exit
 [ ! -e @ROOT@/damage ] || [ "$1" != snapshot ] || sh @ROOT@/damage "$3"
 """
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 @pytest.fixture

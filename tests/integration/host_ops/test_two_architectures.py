@@ -7,6 +7,7 @@ import pytest
 
 from eventually import eventually
 from sealab.debian import unpacked
+from sealab.plane.ports import free_port
 from sealab.requirements import install_missing
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.ops import CommitRegistry
@@ -14,7 +15,6 @@ from sealcluster.core.ports import PullAuth
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from sshkit.ops import ROOT, blob, done
-from sshkit.sshd import free_port
 from unit.images.builders import Image, files, oci_archive, registry_files, rootfs
 
 ARCHITECTURES = ("amd64", "arm64")

@@ -18,8 +18,9 @@ from eventually import eventually
 from labkit.crds import send
 from labkit.live_page import self_signed
 from labkit.manifests import manifest
-from labkit.operator_process import Operator, free_port
+from labkit.operator_process import Operator
 from sealab.plane import Plane
+from sealab.plane.ports import free_port
 from sealcluster.rules.preflight.checks import Check
 from sealcluster.status.preflight_report import dumps
 

@@ -11,6 +11,7 @@ import pytest
 
 from labkit.product import wait_for
 from sealab.paths import SOURCE
+from sealab.plane.ports import free_port
 from sealab.plane.process import end, spawn
 
 pytestmark = pytest.mark.lab
@@ -82,9 +83,7 @@ def test_a_port_forward_listens_even_if_its_target_does_not_answer(inside, outsi
 
 
 def test_the_host_cannot_reach_ports_inside(inside):
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
+    port = free_port()
     with subprocess.Popen([*inside, sys.executable, "-c", LISTEN, str(port)], stdout=subprocess.PIPE, text=True) as listener:
         try:
             assert listener.stdout.readline() == "open\n"

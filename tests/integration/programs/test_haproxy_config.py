@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from sealab.debian import installed
+from sealab.plane.ports import free_port
 from sealcluster.pki.authority import create_authority
 from sealcluster.pki.keys import KeyAlgorithm
 from sealcluster.pki.leaf_certificates import LeafSpec
@@ -78,11 +79,6 @@ def masters(context) -> Iterator[list[Master]]:
     for master in started:
         if master.thread.is_alive():
             master.stop()
-
-
-def free_port() -> int:
-    with ThreadingHTTPServer(("127.0.0.1", 0), BaseHTTPRequestHandler) as server:
-        return server.server_port
 
 
 @contextmanager

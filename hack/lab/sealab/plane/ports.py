@@ -10,6 +10,10 @@ from sealab.errors import LabError
 
 _RANGE = range(21000, 29000)
 """Below the kernel's range for outgoing connections, which could otherwise occupy a port."""
+_SINGLE = range(12000, _RANGE.start)
+"""For other servers. A plane keeps its ports while it is stopped, so these lie apart."""
+_given: set[int] = set()
+"""The ports that this process has handed out. Their servers may not listen yet."""
 
 
 @dataclass(frozen=True)
@@ -31,6 +35,15 @@ def free_ports(count: int, planes: Path) -> list[int]:
             if len(found) == count:
                 return found
     raise LabError(f"looking for free ports: none left in {_RANGE.start}-{_RANGE.stop}; take planes down")
+
+
+def free_port() -> int:
+    """Returns a loopback port for a server that starts later. Until then, no outgoing connection can take it."""
+    for port in random.SystemRandom().sample(_SINGLE, 100):
+        if port not in _given and _bindable(port):
+            _given.add(port)
+            return port
+    raise LabError(f"looking for a free port: none left in {_SINGLE.start}-{_SINGLE.stop}; end the programs that listen there")
 
 
 def _bindable(port: int) -> bool:
