@@ -76,6 +76,8 @@ class Reason(StrEnum):
     # HostsReachable
     HOST_UNREACHABLE = "HostUnreachable"
     LOST_HOST_NEEDS_ACKNOWLEDGEMENT = "LostHostNeedsAcknowledgement"
+    HOST_NOT_REPAIRED = "HostNotRepaired"
+    BMC_UNAVAILABLE = "BmcUnavailable"
 
     # PreflightPassed
     PREFLIGHT_FAILED = "PreflightFailed"

@@ -5,8 +5,10 @@
     SealError
     ├── TransientError      retried with backoff: lost connection, HTTP 5xx, a registry that does not answer
     │   ├── JobFailed       a job on a host ended with a non-zero exit code
+    │   ├── PortClosed      a machine answers, but nothing listens at its SSH port
     │   └── StateConflict   the state record was changed by another process: load it again and plan again
     ├── TerminalError       fails again with the same inputs: bad credentials, unsupported image, host of another cluster
+    │   ├── LoginRefused    a BMC has refused the login
     │   └── HostKeyMismatch a host showed another key than the known one
     └── Fenced              a newer operator took over: stop, and change nothing
 
@@ -64,6 +66,10 @@ class JobFailed(TransientError):
     """
 
 
+class PortClosed(TransientError):
+    """The machine has refused the connection to its SSH port. So it runs."""
+
+
 class StateConflict(TransientError):
     """Another process changed the state record: the compare-and-swap failed."""
 
@@ -84,6 +90,10 @@ class HostKeyMismatch(TerminalError):
     def __init__(self, message: str, presented: str, *, host: str, remedy: str = "") -> None:
         super().__init__(message, reason=Reason.HOST_KEY_MISMATCH, host=host, remedy=remedy)
         self.presented = presented
+
+
+class LoginRefused(TerminalError):
+    """A BMC has refused the login. Repeating it would lock the account."""
 
 
 class Fenced(SealError):

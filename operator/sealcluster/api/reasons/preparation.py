@@ -154,6 +154,20 @@ PREPARATION: Mapping[Reason, Entry] = {
             KEEPS_RETRYING,
         ),
     ),
+    Reason.HOST_NOT_REPAIRED: for_host(
+        C.HOSTS_REACHABLE,
+        TERMINAL,
+        "A host has not returned after it was switched on, or spec.hostRepair is not allowed to switch it. The message says which.",
+        "Look at the machine and at its BMC. `sealcluster power cycle` tries again, and `sealcluster power is-off` frees the pods of a host "
+        "that you have seen to be off.",
+    ),
+    Reason.BMC_UNAVAILABLE: for_host(
+        C.HOSTS_REACHABLE,
+        TRANSIENT,
+        "The BMC of a host does not answer, refuses the login, or has not carried out an order. While it is only being checked, that is a "
+        "warning and changes no condition.",
+        "Check the host's entry bmc, its Secret, and that the account may switch the power. `sealcluster power status` asks the BMC.",
+    ),
     Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT: for_host(
         C.HOSTS_REACHABLE,
         TERMINAL,
