@@ -14,6 +14,7 @@ from pathlib import Path
 
 from sealcluster.api.conditions import Reason
 from sealcluster.backup.store import S3Backups
+from sealcluster.bmc.redfish import RedfishBmcs
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
 from sealcluster.engine import Ports
@@ -74,6 +75,7 @@ class Adapters:
         self.hosts = SshHosts(SshSettings(user_config=self.ssh_config))
         self.certs = Certificates(self.clock.now, admin_kubeconfig)
         self.workloads = KubeWorkloads(self._kubeconfig, self.clock, open_tunnel=self.hosts.tunnel)
+        self.bmcs = RedfishBmcs(self.hosts.tunnel, trusted=self.archives is None)
         self.backups = S3Backups(
             trusted=self.archives is None, plain_http=self.insecure_registries, proxy=self.proxy, no_proxy=self.no_proxy
         )

@@ -14,7 +14,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import File, Job, JobResult
-from sealcluster.core.ports import Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
+from sealcluster.core.ports import Bastion, Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
 from sealcluster.core.redact import decode_log
 from sealcluster.host import packages, transfer
 from sealcluster.host.facts import facts_script, parse_facts
@@ -175,8 +175,8 @@ class SshHosts:
         """The same host with the features that only the CLI uses, such as user commands."""
         return SshHost(target.name, self._pool.connection(target), self._layout, self._timeouts)
 
-    async def tunnel(self, target: HostTarget, address: str, port: int) -> socket.socket:
-        """A connection from the host to this address, see `ssh.tunnel.open_tunnel`."""
+    async def tunnel(self, target: HostTarget | Bastion, address: str, port: int) -> socket.socket:
+        """A connection from the host or jump host to this address, see `ssh.tunnel.open_tunnel`."""
         return await open_tunnel(self._pool.connection(target).link, address, port)
 
     @property

@@ -1,0 +1,1 @@
+"""The BMCs that switch hosts on and off, over Redfish."""

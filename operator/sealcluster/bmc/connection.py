@@ -1,0 +1,124 @@
+"""TLS connections to one BMC, directly or through its jump host. No request is written before the certificate was accepted."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import socket
+import ssl
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import aiohttp
+from aiohttp.client_proto import ResponseHandler
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.ports import Bastion
+from sealcluster.core.ports.power import BmcTarget
+from sealcluster.images.registry.addresses import LocalAddressBlocked, is_local_address, open_remote_socket
+
+OpenTunnel = Callable[[Bastion, str, int], Awaitable[socket.socket]]
+
+CHECK_ENTRY = "check the address and the port in the host's entry bmc"
+
+
+def failure(target: BmcTarget, cause: str, remedy: str = "", kind: type[SealError] = TransientError) -> SealError:
+    """Return the error for something that went wrong with this BMC."""
+    message = f"asking the BMC of host {target.host} at {target.address}: {cause}"
+    return kind(message, reason=Reason.BMC_UNAVAILABLE, host=target.host, remedy=remedy)
+
+
+class BmcConnector(aiohttp.TCPConnector):
+    """Opens a new connection for each request, because some BMCs fail on lasting ones.
+
+    Unless the target is `trusted`, local and link-local addresses are refused. A jump host resolves names itself, so there only the address
+    as written can be checked. That gives a tenant nothing new: the login to the jump host is the tenant's own.
+    """
+
+    def __init__(self, target: BmcTarget, open_tunnel: OpenTunnel, *, trusted: bool) -> None:
+        self._target, self._open_tunnel, self._trusted = target, open_tunnel, trusted
+        self._tls = _tls_context(target)
+        self._opened: list[asyncio.Transport] = []
+        super().__init__(ssl=self._tls, force_close=True, socket_factory=None if trusted else open_remote_socket)
+
+    def abort(self) -> None:
+        """End all connections at once, without waiting for the BMC's part of the TLS shutdown."""
+        for transport in self._opened:
+            transport.abort()
+
+    async def _create_connection(
+        self,
+        req: aiohttp.ClientRequest,
+        traces: list[Any],
+        timeout: aiohttp.ClientTimeout,  # noqa: ASYNC109 - the signature is that of aiohttp
+    ) -> ResponseHandler:
+        target = self._target
+        try:
+            if not self._trusted and is_local_address(target.address):
+                raise LocalAddressBlocked
+            if target.bastion is None:
+                protocol = await super()._create_connection(req, traces, timeout)
+            else:
+                protocol = await self._through(target.bastion)
+        except aiohttp.ClientConnectorCertificateError as error:
+            raise _not_connected(target, error.certificate_error) from error
+        except aiohttp.ClientConnectorError as error:
+            raise _not_connected(target, error.os_error) from error
+        except OSError as error:
+            raise _not_connected(target, error) from error
+        self._accept(protocol.transport)
+        return protocol
+
+    async def _through(self, bastion: Bastion) -> ResponseHandler:
+        target = self._target
+        try:
+            connected = await self._open_tunnel(bastion, target.address, target.port)
+        except SealError as error:
+            raise failure(target, error.message, error.remedy) from error
+        _, protocol = await self._loop.create_connection(self._factory, sock=connected, ssl=self._tls, server_hostname=target.address)
+        return protocol
+
+    def _accept(self, transport: asyncio.Transport | None) -> None:
+        """Raise unless the connection has the certificate with the target's fingerprint, if it names one."""
+        target = self._target
+        if transport is None or transport.is_closing():
+            raise failure(target, "it has closed the connection")
+        self._opened.append(transport)
+        presented = hashlib.sha256(transport.get_extra_info("ssl_object").getpeercert(binary_form=True) or b"").hexdigest()
+        if target.fingerprint and presented != target.fingerprint:
+            raise failure(
+                target,
+                f"its certificate has the fingerprint {presented}, not {target.fingerprint}",
+                "if the BMC really has this certificate, write its fingerprint into the host's entry bmc",
+                TerminalError,
+            )
+
+
+def _tls_context(target: BmcTarget) -> ssl.SSLContext:
+    """Return settings that trust only the target's authorities. Without any, the fingerprint decides after the handshake."""
+    remedy = "give the host's entry bmc a certificate authority in PEM format, or a fingerprint"
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if target.ca:
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # the authority may be an intermediate one
+        try:
+            context.load_verify_locations(cadata=target.ca)
+        except (ssl.SSLError, ValueError, TypeError) as error:
+            raise failure(target, "its certificate authority is not a certificate", remedy, TerminalError) from error
+    elif target.fingerprint:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    else:
+        raise failure(target, "nothing tells which certificate to trust", remedy, TerminalError)
+    return context
+
+
+def _not_connected(target: BmcTarget, error: BaseException) -> SealError:
+    if isinstance(error, LocalAddressBlocked):
+        return failure(target, "the operator connects to no local or link-local address", CHECK_ENTRY, TerminalError)
+    if isinstance(error, ssl.SSLCertVerificationError):
+        remedy = "name the authority that signed it and an address that it is valid for, or its fingerprint, in the host's entry bmc"
+        return failure(target, f"its certificate is not trusted: {error.verify_message}", remedy, TerminalError)
+    if isinstance(error, ssl.SSLError):
+        return failure(target, f"the TLS handshake on port {target.port} failed ({error.reason})", f"{CHECK_ENTRY}; only HTTPS is used")
+    return failure(target, f"no connection to port {target.port}: {str(error) or type(error).__name__}", CHECK_ENTRY)
