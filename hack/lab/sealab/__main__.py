@@ -4,7 +4,7 @@ import argparse
 import sys
 
 import sealab
-from sealab.cli import baseline, faults, images, machines, plane
+from sealab.cli import baseline, bmc, faults, images, machines, plane
 from sealab.errors import LabError
 
 
@@ -12,7 +12,7 @@ def main(argv: list[str] | None = None) -> int:
     """Runs one lab command. A LabError prints one line and returns exit code 1."""
     parser = argparse.ArgumentParser(prog="sealab", description=sealab.__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
-    for module in (machines, faults, images, plane, baseline):
+    for module in (machines, faults, bmc, images, plane, baseline):
         module.register(commands)
     options = parser.parse_args(argv)
     try:

@@ -22,13 +22,27 @@ BOOT_TIMEOUT = 120.0
 """Seconds. A boot takes about one second on an idle computer."""
 
 _PREPARE = """
+# The kernel shows the host's DMI or none, and sysfs takes no new folder. So a copy of /sys/class gets the real classes and our DMI.
+mkdir /run/class
+mount -n -t tmpfs -o mode=755,size=64k tmpfs /run/class
+cd /sys/class
+mkdir -p /run/class/dmi/id
+for class in *; do
+    [ "$class" != dmi ] || continue
+    mkdir "/run/class/$class"
+    mount -n --bind "/sys/class/$class" "/run/class/$class"
+done
+echo "$1" > /run/class/dmi/id/product_uuid
+chmod 400 /run/class/dmi/id/product_uuid
+mount -n --move /run/class /sys/class
+rmdir /run/class
 # The kubelet and containerd need shared mount propagation. systemd leaves this to the container manager.
 mount --make-rshared /
 # A reboot must change the boot id, but the kernel shows the host's.
 cat > /run/boot_id
 mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 """
-"""Runs in a machine's mount namespace before its first process starts."""
+"""Runs in a machine's mount namespace before its first process starts. The argument is the UUID of its hardware."""
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -89,7 +103,7 @@ def start(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) 
         raise LabError(f"starting machine {name}: runc create failed: {' '.join(tail)}")
     pid = first_process(layout, record)
     network.connect(layout, record.index, pid, record.address, subnet)
-    inside = ("nsenter", "--mount", "--target", str(pid), "sh", "-ec", _PREPARE)
+    inside = ("nsenter", "--mount", "--target", str(pid), "sh", "-ec", _PREPARE, "sh", layout.product_uuid(name))
     run(*inside, input=f"{uuid.uuid4()}\n".encode(), lab=layout.lab)
     run(*_runc(layout), "start", name, lab=layout.lab)
 

@@ -4,6 +4,7 @@ Therefore `down` works after a crash at any moment: it finds everything without 
 """
 
 import hashlib
+import uuid
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -60,6 +61,10 @@ class Layout:
     def cgroup(self) -> str:
         """Cgroup path, relative to the root of every hierarchy."""
         return f"sealab/{self.lab}"
+
+    def product_uuid(self, machine: str) -> str:
+        """UUID of the machine's hardware, in its DMI and its BMC. Unlike the machine-id, no clone shares it."""
+        return str(uuid.uuid5(uuid.NAMESPACE_DNS, f"{machine}.{self.lab}.sealab"))
 
     def machine_run(self, machine: str) -> Path:
         return self.run / "machines" / machine

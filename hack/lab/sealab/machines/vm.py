@@ -69,6 +69,7 @@ def start(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) 
     program, processor, console = _HARDWARE[record.arch]
     argv = [*program, "-name", f"{layout.lab}-{record.name}", "-nodefaults", "-display", "none", "-daemonize"]
     argv += ["-accel", os.environ.get("SEALAB_ACCEL", "tcg,thread=multi"), "-cpu", processor, "-smp", "2", "-m", str(record.memory_mib)]
+    argv += ["-uuid", layout.product_uuid(record.name)]
     argv += ["-kernel", str(kernel.image), "-initrd", str(kernel.initramfs)]
     argv += ["-append", f"console={console} quiet rw net.ifnames=0 mitigations=off {address}{_SECURITY[system.security]}"]
     argv += ["-drive", f"file={layout.image(record.name)},if=virtio,format=raw,cache=unsafe,discard=unmap"]
