@@ -27,6 +27,7 @@ def test_has_a_kernel_with_ipvs_netem_and_cgroup_v2(lab: Lab) -> None:
 def test_is_reached_like_the_others(lab: Lab) -> None:
     container, virtual = lab.machines["m1"], lab.machines["v1"]
     assert virtual.ssh("hostname; cat /etc/machine-id").stdout.decode().split() == ["v1", virtual.machine_id]
+    assert virtual.exec("cat /sys/class/dmi/id/product_uuid").stdout.decode().strip() == lab.layout.product_uuid("v1")
     assert virtual.exec("cat; id -un", input=b"given\n").stdout == b"given\nroot\n"
     knock = "timeout 5 bash -c 'head -c4 < /dev/tcp/{}/22'"
     assert container.exec(knock.format(virtual.address)).stdout == b"SSH-"
