@@ -534,6 +534,81 @@ spec:
                       description: Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster
                         changes nothing on the host, and you can reboot it or switch it off. Remove the field to end the maintenance.
                         It counts towards spec.rollout.maxUnavailable. More than half of the control-plane hosts must stay.
+                    bmc:
+                      description: The BMC that switches this host on and off, for `sealcluster power` and spec.hostRepair.
+                        It is used only after it has been proven to be this host's own.
+                      properties:
+                        address:
+                          description: IPv4 address or DNS name of the BMC, without https:// and without a path.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                            message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                              or digit
+                        port:
+                          default: 443
+                          description: 'Port of its Redfish service. Default: 443.'
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        credentialsSecretRef:
+                          description: Secret with the keys username and password. The account must be allowed to switch the
+                            power.
+                          properties:
+                            name:
+                              description: Name of the Secret, in the namespace of the SealCluster.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                          required:
+                          - name
+                          type: object
+                        caSecretRef:
+                          description: Key of a Secret with the certificate authorities (PEM) that sign the BMC's certificate.
+                            The certificate must have address as a name.
+                          properties:
+                            name:
+                              description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                            key:
+                              description: Key in the Secret or ConfigMap.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
+                          required:
+                          - key
+                          - name
+                          type: object
+                        fingerprint:
+                          maxLength: 95
+                          type: string
+                          description: SHA-256 fingerprint of the BMC's certificate, for one that is self-signed.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^[0-9a-fA-F]{2}(:?[0-9a-fA-F]{2}){31}$")
+                            message: 'must be the SHA-256 fingerprint of a certificate: 64 hexadecimal digits, with or without
+                              colons'
+                        direct:
+                          type: boolean
+                          description: 'Whether to connect to the BMC directly although the host has a bastion. Default: through
+                            the host''s bastion, if it has one.'
+                      required:
+                      - address
+                      - credentialsSecretRef
+                      type: object
+                      x-kubernetes-validations:
+                      - message: needs exactly one of caSecretRef and fingerprint, so that the password goes to no other server
+                        rule: has(self.caSecretRef) != has(self.fingerprint)
                   required:
                   - address
                   - name
@@ -1794,6 +1869,22 @@ spec:
                     default: Never
                 type: object
                 default: {}
+              hostRepair:
+                description: 'If set, the operator repairs dead hosts that have a bmc: it switches one off, frees its pods
+                  and volumes, and switches it on again. Default: dead hosts wait for a person.'
+                properties:
+                  after:
+                    default: 10m
+                    description: 'How long both the kubelet and the SSH server must have been silent, at least 1m. Choose
+                      more than your slowest host needs for a reboot. Numbers with units, such as 1h30m: y (365 days), w,
+                      d, h, m (minutes) or s. Default: 10m.'
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                      message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                        than zero'
+                type: object
               deletionPolicy:
                 description: 'What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all
                   hosts are cleaned. With adopt, the cluster always keeps running: until its conversion, Reset undoes the

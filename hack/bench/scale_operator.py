@@ -10,6 +10,7 @@ from pathlib import Path
 
 import scale_hosts
 
+from sealcluster.bmc.redfish import RedfishBmcs
 from sealcluster.controller.logs import configure
 from sealcluster.controller.manager import Manager
 from sealcluster.controller.metrics import CONTENT_TYPE, Metrics
@@ -17,6 +18,7 @@ from sealcluster.controller.probes import ProbeServer
 from sealcluster.controller.settings import Settings
 from sealcluster.core.ports import Management
 from sealcluster.engine import Ports
+from sealcluster.host.adapter import SshHosts
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.transport import Transport
@@ -50,6 +52,7 @@ class BenchAdapters:
             management=management,
             workloads=self._workloads,  # type: ignore[arg-type]
             backups=FakeStore(),
+            bmcs=RedfishBmcs(SshHosts().tunnel, trusted=False),
             clock=self.clock,
             random=random.random,
             token=bootstrap_token,

@@ -28,6 +28,7 @@ from sealcluster.readers import user_text
 from sealcluster.render.kubeconfig import admin_kubeconfig
 from sealcluster.ssh.settings import SshSettings
 
+BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 OWN_CERTIFICATE_SECONDS = 7 * 86400
 _TOKEN_ALPHABET = string.ascii_lowercase + string.digits
 
@@ -102,11 +103,13 @@ class Adapters:
             management=management,
             workloads=self.workloads,
             backups=self.backups,
+            bmcs=self.bmcs,
             clock=self.clock,
             random=random.random,
             token=bootstrap_token,
             new_id=lambda: str(uuid.uuid4()),
             secrets_of_settings=secrets_of_settings(self.mirror, self.proxy),
+            boot_id=_own_boot_id(),
         )
 
     def traffic(self) -> Mapping[str, int]:
@@ -131,3 +134,8 @@ def _certificates(path: Path) -> str:
         return user_text.read(path)
     except ValueError as error:
         raise TerminalError(f"reading the certificates in {path}: {error}", reason=Reason.INVALID_SPEC) from None
+
+
+def _own_boot_id() -> str:
+    """The boot ID of this machine. Only Linux has one, and only Linux machines are hosts."""
+    return BOOT_ID.read_text().strip() if BOOT_ID.exists() else ""

@@ -20,6 +20,7 @@ from sealcluster.api import (
     ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
     APPROVE_ANNOTATION,
+    POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
@@ -37,9 +38,10 @@ from sealcluster.engine import polling
 from sealcluster.status.report import Report
 from simulator import add_ons, clock, entry_edits, former_images, logins, outages, specs
 from simulator.day_two_checks import Checks
+from simulator.dead_hosts import PowerChecks
 from simulator.endless_waits import names_a_way_out
 from simulator.fake_management import FakeManagement
-from simulator.model import foreign, lost_nodes, volumes
+from simulator.model import bmcs, foreign, lost_nodes, volumes
 from simulator.model.images import FLANNEL, NEWER, ROOTFS
 from simulator.model.machine import Machine
 from simulator.model.programs import DROPPED_GATES
@@ -82,6 +84,8 @@ FIRST_WITH_FORMER_IMAGES = 100000
 """From this seed on, container images leave the spec while people use them, and snapshots replace each other, between the common operations."""
 SEEDS_WITH_OUTAGES = range(110000, 120000)
 """In these seeds, sources and Secrets vanish, stores are emptied and copies are damaged, between the other operations."""
+SEEDS_WITH_REPAIRS = range(120000, 130000)
+"""In these seeds, hosts have BMCs, and freeze or are cycled between the other operations."""
 SEEDS_WITH_TUNING = range(50000, 60000)
 """In these seeds, etcd gets other flags and refused ones, and a host stops forwarding, between the other operations."""
 SEEDS_WITH_LOGINS = range(60000, 70000)
@@ -101,6 +105,8 @@ def drawn(seed: int) -> tuple[tuple[int, int], list[str]]:
     rng = random.Random(f"day-two/{seed}")
     if seed in SEEDS_WITH_OUTAGES:
         return _drawn_with_outages(rng)
+    if seed in SEEDS_WITH_REPAIRS:
+        return _drawn_with_repairs(rng)
     if seed >= FIRST_WITH_FORMER_IMAGES:
         return _drawn_with_former_images(rng)
     if seed >= FIRST_WITH_MOVED_ENTRIES:
@@ -160,6 +166,13 @@ def _drawn_with_outages(rng: random.Random) -> tuple[tuple[int, int], list[str]]
     return rng.choice(((1, 0), (1, 0), (1, 1), (3, 0))), ["two-add-ons", *names, "independence"]
 
 
+def _drawn_with_repairs(rng: random.Random) -> tuple[tuple[int, int], list[str]]:
+    """Return a size, and operations between which hosts freeze or are cycled."""
+    names = [*rng.choices(tuple(OPERATIONS | EDITS | MOVES), k=3), *rng.choices(("freeze", "cycle"), k=2)]
+    rng.shuffle(names)
+    return rng.choice(((1, 1), (1, 1), (3, 0))), ["bmcs", *names]
+
+
 def _with_add_ons(rng: random.Random, names: list[str]) -> list[str]:
     """Return these operations with some on add-ons in between, of which the first installs one."""
     mixed = list(names)
@@ -195,7 +208,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             for name in names:
                 sim.model.note(f"OPERATION {name}")
                 known = OPERATIONS | MOVES | SPACE | EDITS | NETWORK | ADD_ONS | ENTRIES | LOGINS | STORAGE | UPGRADE_CHECKS | ORIGINS
-                known |= TUNING
+                known |= TUNING | POWER
                 known |= FORMER_IMAGES | OUTAGES | AROUND_OUTAGES
                 await known[name](administrator)
                 await administrator.wait(rng.choice((5, 20, 60, 240)), until=lambda report: report.ready)
@@ -774,6 +787,29 @@ class Administrator:
         has_gone_on = await self.wait(PATIENCE, until=lambda _report: "late" in api.kube.nodes and api.find(shop) is not None)
         assert has_gone_on, f"work that needs nothing of what is missing does not go on; {describe(self._sim.operators[-1].last)}"
 
+    async def name_bmcs(self) -> None:
+        """Give every host its BMC, and ask for repairs."""
+        power = PowerChecks(self._sim)
+
+        def check(report: Report) -> None:
+            self._checks.report(report)
+            power.report(report)
+
+        self._sim.on_report = check
+        for host in self._spec["hosts"]:
+            host["bmc"] = bmcs.entry(host["name"])
+        self._spec["hostRepair"] = {"after": "1m"}
+        self._apply()
+
+    async def freeze(self) -> None:
+        """A machine stops, and keeps its power. There may be time for its repair."""
+        self._sim.bmcs.freeze(self._rng.choice(self._spec["hosts"])["name"])
+        await self.wait(self._rng.choice((20, 100, 140)))
+
+    async def cycle(self) -> None:
+        """Ask to switch a host off and on."""
+        self._apply({POWER_ANNOTATION: f"cycle:{self._rng.choice(self._spec['hosts'])['name']}@{self._new_value()}"})
+
     async def switch_on(self) -> None:
         """All machines return that are not lost, with sound disks."""
         for machine in self._sim.model.machines.values():
@@ -815,6 +851,11 @@ TUNING: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "tuned-etcd": Administrator.tune_etcd,
     "mistuned-etcd": Administrator.mistune_etcd,
     "no-forwarding": Administrator.stop_forwarding,
+}
+POWER: dict[str, Callable[[Administrator], Awaitable[None]]] = {
+    "bmcs": Administrator.name_bmcs,
+    "freeze": Administrator.freeze,
+    "cycle": Administrator.cycle,
 }
 ADD_ONS: dict[str, Callable[[Administrator], Awaitable[None]]] = {
     "add-on": Administrator.install_add_on,

@@ -41,7 +41,8 @@ from sealcluster.core.ports import (
     Workload,
     Workloads,
 )
-from sealcluster.core.ports.workload import Remains
+from sealcluster.core.ports.power import Bmcs, BmcTarget, Power, System
+from sealcluster.core.ports.workload import OFF_FOR_GOOD, Remains
 from sealcluster.core.state import StateRecord
 from simulator.forks import Ask
 
@@ -270,6 +271,20 @@ class CountedBackups:
         await self._effects.change("store: delete", lambda: self._inner.delete(target, names))
 
 
+class CountedBmcs:
+    """`Bmcs` that counts orders as effects."""
+
+    def __init__(self, inner: Bmcs, effects: Effects) -> None:
+        self._inner = inner
+        self._effects = effects
+
+    async def systems(self, target: BmcTarget) -> tuple[System, ...]:
+        return await self._effects.read(lambda: self._inner.systems(target))
+
+    async def switch(self, target: BmcTarget, system: System, power: Power) -> None:
+        await self._effects.change(f"BMC: {target.host} {power}", lambda: self._inner.switch(target, system, power))
+
+
 class CountedWorkloads:
     """`Workloads` that counts changes as effects."""
 
@@ -312,8 +327,14 @@ class _CountedWorkload:
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         return await self._effects.read(lambda: self._inner.drain_blockers(node, force=force, empty_dir=empty_dir))
 
-    async def free_node(self, name: str, uid: str) -> Remains:
-        return await self._effects.change(f"workload: free {name}", lambda: self._inner.free_node(name, uid))
+    async def pods_on(self, node: str) -> list[Object]:
+        return await self._effects.read(lambda: self._inner.pods_on(node))
+
+    async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
+        return await self._effects.change(f"workload: free {name}", lambda: self._inner.free_node(name, uid, value))
+
+    async def return_node(self, name: str) -> None:
+        await self._effects.change(f"workload: return {name}", lambda: self._inner.return_node(name))
 
     async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
         return await self._effects.read(lambda: self._inner.deprecated_apis(host))

@@ -22,6 +22,7 @@ from simulator.effects import Crash
 from simulator.fake_api.store import Key, Object
 from simulator.fake_kube import FakeKube
 from simulator.fake_store import FakeStore
+from simulator.model.bmcs import ModelBmcs
 from simulator.model.certs import ModelCerts
 from simulator.model.images import ModelImages
 from simulator.model.machine import Machine
@@ -45,6 +46,7 @@ class Plane:
         self.certs = ModelCerts(self.model.timing)
         self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
+        self.bmcs = ModelBmcs(self.model)
         self.processes: list[Process] = []
         self._history = StatusHistory()
         asyncio.get_running_loop().set_exception_handler(self._unhandled)

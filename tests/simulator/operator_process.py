@@ -20,7 +20,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Answer
 from sealcluster.kube.resources import SEALCLUSTERS
 from simulator.clock import OWNER, VirtualClock
-from simulator.effects import CountedBackups, CountedHosts, CountedWorkloads, Effects
+from simulator.effects import CountedBackups, CountedBmcs, CountedHosts, CountedWorkloads, Effects
 from simulator.endless_waits import INTERVAL, WaitChecks
 from simulator.fake_api.errors import StatusError
 from simulator.model.host import ModelHosts
@@ -68,6 +68,7 @@ class ModelAdapters:
             management=management,
             workloads=CountedWorkloads(plane.workloads, self.effects),
             backups=CountedBackups(plane.store, self.effects),
+            bmcs=CountedBmcs(plane.bmcs, self.effects),
             clock=self.clock,
             random=rng.random,
             token=lambda: f"{rng.getrandbits(24):06x}.{rng.getrandbits(64):016x}",

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from simulator import adopted_clusters, day_two, random_scenario, scenarios, specs
+from simulator import adopted_clusters, day_two, dead_hosts, random_scenario, scenarios, specs
 from simulator.model.images import FAR, NEWER
 from simulator.scenarios import Scenario, sweep
 
@@ -31,6 +31,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
     parser.add_argument("--secrets", action="store_true", help="the spec has every kind of Secret, and whatever fails quotes them")
     parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
+    parser.add_argument("--dead-hosts", action="store_true", help="hosts die while BMCs misbehave and operators are killed")
     parser.add_argument(
         "--adopted", action="store_true", help="clusters of other tools, with random differences, are adopted and converted"
     )
@@ -112,6 +113,7 @@ def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, 
     run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]]
     run = day_two.run if options.day_two else partial(random_scenario.run, upgrade=options.upgrade, secrets=options.secrets)
     run = adopted_clusters.run if options.adopted else run
+    run = dead_hosts.run if options.dead_hosts else run
     if options.jobs == 1:
         yield from map(run, seeds)
         return

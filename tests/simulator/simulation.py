@@ -17,10 +17,11 @@ from sealcluster.engine.polling import Pace
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.status.report import Report
 from simulator.clock import OWNER, VirtualClock
-from simulator.effects import CountedBackups, CountedHosts, CountedManagement, CountedWorkloads, Crash, CrashAt, Effects
+from simulator.effects import CountedBackups, CountedBmcs, CountedHosts, CountedManagement, CountedWorkloads, Crash, CrashAt, Effects
 from simulator.endless_waits import WaitChecks
 from simulator.fake_management import FakeManagement
 from simulator.fake_store import FakeStore
+from simulator.model.bmcs import ModelBmcs
 from simulator.model.certs import ModelCerts
 from simulator.model.host import ModelHosts
 from simulator.model.images import ModelImages
@@ -76,6 +77,7 @@ class Simulation:
         self.certs = ModelCerts(self.model.timing)
         self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
+        self.bmcs = ModelBmcs(self.model)
         self.pace = Pace()
         """Polling pace, shared by all operators of this process. Several simulations may share one."""
         self.pods_apart_since: float | None = None
@@ -142,6 +144,7 @@ class Simulation:
             management=CountedManagement(self.management, effects),
             workloads=CountedWorkloads(self.workloads, effects),
             backups=CountedBackups(self.store, effects),
+            bmcs=CountedBmcs(self.bmcs, effects),
             clock=operator.clock,
             random=rng.random,
             token=lambda: f"{rng.getrandbits(24):06x}.{rng.getrandbits(64):016x}",

@@ -28,6 +28,10 @@ ACKNOWLEDGE_DATA_ANNOTATION = f"{GROUP}/acknowledge-data"
 """`<host>`: this host may leave although claims have their data only there. Separate several with commas. Each lets one removal begin; for a later
 host with the same name, append `@` and any text. `add-on/<name>@<digest>`, from the message: the change of this add-on may cost the listed data."""
 
+POWER_ANNOTATION = f"{GROUP}/power"
+"""`on:<host>`, `off:<host>` or `cycle:<host>`: switch this host through its BMC. `is-off:<host>`: this host is off, so its pods and volumes may be
+freed; separate several with commas. Each value is carried out or refused once; to ask for the same again, append `@` and any text."""
+
 SNAPSHOT_ANNOTATION = f"{GROUP}/snapshot"
 """A new value makes every control-plane host take a snapshot of etcd now."""
 

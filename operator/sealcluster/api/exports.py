@@ -12,6 +12,7 @@ from sealcluster.api.cluster import (
     GROUP,
     KIND,
     PLURAL,
+    POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     RETRY_ANNOTATION,
@@ -44,6 +45,7 @@ from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Approval, Certificates, DeletionPolicy, Drain, LocalVolumePolicy, Reboot, Rollout, Task, Window
 from sealcluster.api.network import Distribution, Endpoint, LoadBalancer, Network, ProxyMode, Registry
 from sealcluster.api.parsing import parse
+from sealcluster.api.power import Bmc, HostRepair
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature, Scope
 from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.registries import RegistryMirror, WorkloadRegistry
@@ -98,6 +100,7 @@ __all__ = [
     "MAX_HOSTS",
     "MAX_PLAN_STEPS",
     "PLURAL",
+    "POWER_ANNOTATION",
     "RESTORE_ANNOTATION",
     "RETIRE_AUTHORITIES_ANNOTATION",
     "RETRY_ANNOTATION",
@@ -120,6 +123,7 @@ __all__ = [
     "Bastion",
     "Become",
     "BecomeMethod",
+    "Bmc",
     "CertificateExpiry",
     "Certificates",
     "ChartSettings",
@@ -142,6 +146,7 @@ __all__ = [
     "Host",
     "HostKeyPolicy",
     "HostKeys",
+    "HostRepair",
     "HostState",
     "HostStatus",
     "InvalidSealCluster",

@@ -8,6 +8,7 @@ from pydantic import AfterValidator, ConfigDict, Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.kubeadm import Document, normalised
+from sealcluster.api.power import Bmc
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import Env, Flag, HostName, IPv4, IPv6, Labels, Port, SSHAddress, unique
 from sealcluster.api.ssh import SSHOverride
@@ -113,6 +114,10 @@ class Host(ApiModel):
     """Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster changes nothing on the host, and you can
     reboot it or switch it off. Remove the field to end the maintenance. It counts towards spec.rollout.maxUnavailable. More than half of the
     control-plane hosts must stay."""
+
+    bmc: Bmc | None = None
+    """The BMC that switches this host on and off, for `sealcluster power` and spec.hostRepair. It is used only after it has been proven
+    to be this host's own."""
 
     @property
     def kubelet_text(self) -> str:

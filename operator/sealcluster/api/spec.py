@@ -13,6 +13,7 @@ from sealcluster.api.images import ClusterImage, ConfigFile
 from sealcluster.api.kubeadm import KubeadmDocuments
 from sealcluster.api.lifecycle import Certificates, DeletionPolicy, Rollout
 from sealcluster.api.network import Endpoint, Network, Registry
+from sealcluster.api.power import HostRepair
 from sealcluster.api.references import SecretRef, references_in
 from sealcluster.api.registries import WorkloadRegistry
 from sealcluster.api.roles import Role
@@ -137,6 +138,10 @@ class SealClusterSpec(ApiModel):
 
     rollout: Rollout = Rollout()
     """How hosts are drained, updated and removed from the cluster."""
+
+    host_repair: HostRepair | None = None
+    """If set, the operator repairs dead hosts that have a bmc: it switches one off, frees its pods and volumes, and switches it on again.
+    Default: dead hosts wait for a person."""
 
     deletion_policy: DeletionPolicy = DeletionPolicy.RETAIN
     """What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all hosts are cleaned. With adopt,

@@ -45,6 +45,7 @@ GROUPS = {
         "rotate-encryption-key": "Encrypt the cluster's Secrets with a new key.",
     },
     "Back up and recover": {
+        "power": "Switch hosts, or free the pods of one that is off.",
         "snapshots": "List or take snapshots of etcd.",
         "restore": "Restore etcd from a snapshot.",
         "recover": "Bring back lost records from a backup or from a host.",

@@ -9,7 +9,14 @@ from typing import NoReturn
 
 import typer
 
-from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, RETRY_ANNOTATION, InvalidSealCluster, SealCluster, validate_change
+from sealcluster.api import (
+    ACKNOWLEDGE_DATA_ANNOTATION,
+    POWER_ANNOTATION,
+    RETRY_ANNOTATION,
+    InvalidSealCluster,
+    SealCluster,
+    validate_change,
+)
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
@@ -34,7 +41,9 @@ from sealcluster.rules.handover import requests_for_operator
 from sealcluster.rules.host_removal import what_is_left
 from sealcluster.rules.self_management import operator_entry
 from sealcluster.status.builder import History
+from sealcluster.status.outcome import ended_power_request, power_result
 from sealcluster.status.preflight_report import all_checks, dumps
+from sealcluster.status.requests import requests
 
 STATUS_INTERVAL = 1.0
 """Minimum seconds between two records of the status while a command works. `sealcluster ui` shows them."""
@@ -89,8 +98,10 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
     """Hands the cluster over if it is to manage itself and its operator works, then exits with a code that tells the result."""
     if command == "run" and report.ready:
         print_message("before you use the cluster in production, follow the checklist in docs/production.md")
+    switched = ended_power_request(requests(report.view), asked)
+    has_succeeded = report.ready if switched is None else power_result(switched)[1]
     if operator_entry(report.view.spec) is None:
-        raise typer.Exit(0 if report.ready else errors.BLOCKED)
+        raise typer.Exit(0 if has_succeeded else errors.BLOCKED)
     from sealcluster.cli.self_managed import access, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     if not transfer.may_hand_over(context, records, report, wait.timeout_seconds):
@@ -100,8 +111,10 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
             raise TransientError(f"handing over {records.name}: another command has just changed it", remedy="run the same command again")
         transfer.hand_over(context, records)
     operator = access.remote_operator(context, records)
-    if asked and not report.ready:
-        operator.annotate(asked, wait)
+    if switched is not None:
+        raise typer.Exit(0 if has_succeeded else errors.BLOCKED)
+    if (unserved := requests_for_operator(asked)) and not report.ready:
+        operator.annotate(unserved, wait)
     raise typer.Exit(operator.follow({}, wait.timeout_seconds, Format.TEXT))
 
 
@@ -138,8 +151,8 @@ def converge_annotated(
         check_lost_hosts(context, records, cluster, wait)
         if without:
             records.store_applied(cluster)
-        report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT)
-    _end(context, command, records, report, wait, requests_for_operator(annotations))
+        report = _reconcile(context, records, annotated(cluster, annotations), wait, Format.TEXT, asked=annotations)
+    _end(context, command, records, report, wait, annotations)
 
 
 def delete_cluster(context: Context, request: Request, wait: WaitOptions, annotations: Mapping[str, str] | None = None) -> None:
@@ -255,18 +268,27 @@ def _settings(records: Records, request: Request) -> Settings:
 
 
 def _reconcile(
-    context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, output: Format, listed: Sequence[str] = ()
+    context: Context,
+    records: Records,
+    cluster: SealCluster,
+    wait: WaitOptions,
+    output: Format,
+    listed: Sequence[str] = (),
+    asked: Mapping[str, str] | None = None,
 ) -> Report:
-    """Runs the engine to its end, stores the status and reports the result. `listed`: hosts that the request wants to stay."""
+    """Runs the engine to its end, stores the status and reports the result.
+
+    `listed`: hosts that the request wants to stay. `asked`: the annotations that this command has set.
+    """
     from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     history = History(records.status())
     try:
-        run = partial(_run_engine, context, records, wait=wait, history=history)
+        run = partial(_run_engine, context, records, wait=wait, history=history, asked=asked)
         report, cluster = transfer.with_newest(context, records, cluster, run, wait.timeout_seconds, listed)
         if not report.ready and wants_packages(report.view):  # the answer holds for this command only
             allowed = cluster.model_copy(update={"spec": cluster.spec.model_copy(update={"install_packages": True})})
-            report = _run_engine(context, records, allowed, wait, history)
+            report = _run_engine(context, records, allowed, wait, history, asked)
     except KeyboardInterrupt:
         print_message("interrupted; jobs that already run on hosts continue to their end", "run the same command again to resume")
         raise typer.Exit(errors.INTERRUPTED) from None
@@ -282,7 +304,9 @@ def _reconcile(
             f"warning: {', '.join(names)} {'has' if len(names) == 1 else 'have'} no snapshot of etcd",
             f"try again, which also shows why: sealcluster snapshots {cluster.name} --take",
         )
-    if report.ready:
+    if (switched := ended_power_request(status.requests, asked or {})) is not None:
+        print_message(power_result(switched)[0])
+    elif report.ready:
         records.settle()
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
         mention_proxy(cluster)
@@ -291,7 +315,9 @@ def _reconcile(
     return report
 
 
-def _run_engine(context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, history: History) -> Report:
+def _run_engine(
+    context: Context, records: Records, cluster: SealCluster, wait: WaitOptions, history: History, asked: Mapping[str, str] | None
+) -> Report:
     with context.progress(cluster.name) as progress:
         status_at = preflight_at = float("-inf")
 
@@ -310,12 +336,13 @@ def _run_engine(context: Context, records: Records, cluster: SealCluster, wait: 
             async with context.environment.connect(context.common.root, records.settings()) as connections:
                 ports = connections.ports(records.management)
                 ports = replace(ports, images=ImagesAndSnapshot(ports.images, records.directory))
-                return await converge(desired_of(cluster, wait.lost_hosts), ports, listen, wait.timeout_seconds, is_new=records.is_new())
+                desired = desired_of(cluster, wait.lost_hosts)
+                return await converge(desired, ports, listen, wait.timeout_seconds, is_new=records.is_new(), asked=asked)
 
         report = context.environment.run(work())
         if not report.view.state.rebuild:
             lost_control_plane.forget(records.directory)
-        if report.ready:
+        if report.ready and POWER_ANNOTATION not in (asked or {}):
             count = len(report.view.desired)
             nodes = f"{count} node{'s' if count != 1 else ''}, Kubernetes {report.view.version}"
             progress.print(f"{cluster.name} is ready: {nodes}{'' if history.worked else ' (nothing to do)'}", "bold green")

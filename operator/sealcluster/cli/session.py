@@ -73,11 +73,18 @@ def holder_identity() -> str:
 
 
 async def converge(
-    desired: Desired, ports: Ports, listener: Callable[[Report], None], within: float | None, *, is_new: bool = False
+    desired: Desired,
+    ports: Ports,
+    listener: Callable[[Report], None],
+    within: float | None,
+    *,
+    is_new: bool = False,
+    asked: Mapping[str, str] | None = None,
 ) -> Report:
     """Runs the engine until the cluster is Ready or deleted, is paused, or needs the user.
 
     Raises TimedOut after `within` seconds. Jobs that run on hosts then continue there. `is_new`: the first `run` is unfinished.
+    `asked`: the annotations that this command has set.
     """
     last: list[Report] = []
 
@@ -89,7 +96,7 @@ async def converge(
     timeout = asyncio.timeout(within)
     try:
         async with timeout:
-            return await run_to_end(engine, partial(is_finished, is_new=is_new))
+            return await run_to_end(engine, partial(is_finished, is_new=is_new, asked=asked))
     except TimeoutError:
         if not timeout.expired():
             raise

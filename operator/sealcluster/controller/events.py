@@ -4,16 +4,23 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import PhasePlan
+from sealcluster.core.requests import refusal_of
+from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.rules.drift_repair import drift
 from sealcluster.rules.host_removal import differences, ineffective_acknowledgements
+from sealcluster.rules.power.messages import describe, doubted_bmcs
 
 QUIET = 600.0
 """Seconds within which a problem that comes back is not reported again: a host that flaps causes one event."""
 MILESTONE = "PhaseFinished"
 CLEANED = "HostCleaned"
+POWER = "HostPower"
+UNPROVEN = "BmcNotProven"
+REFUSED = "PowerRequestRefused"
 
 Key = tuple[str, ...]
 
@@ -64,7 +71,7 @@ class EventLog:
             found[reason, host, text] = Event(reason, text, warning=True)
         for host, text in differences(report.view).items():
             found[CLEANED, host] = Event(CLEANED, text, warning=False)
-        return found
+        return found | _power_events(report.view)
 
     def _milestones(self, report: Report) -> list[Event]:
         plans = {name: plan for name, plan in report.plans.items() if report.phases[name].milestone}
@@ -80,6 +87,19 @@ class EventLog:
             found.append(Event(Reason.CLUSTER_READY.value, text, warning=False))
         self._ready = report.ready
         return found
+
+
+def _power_events(view: ClusterView) -> dict[Key, Event]:
+    """Return an event for the present step of each outage, for each wrong BMC, and for a refused request."""
+    found: dict[Key, Event] = {}
+    for host, outage in view.state.outages.items():
+        found[POWER, host, str(outage.began), outage.step] = Event(POWER, describe(host, outage), warning=False)
+    for host, text in doubted_bmcs(view).items():
+        found[UNPROVEN, host, text] = Event(UNPROVEN, text, warning=True)
+    refusal = refusal_of(view.state, view.annotations, POWER_ANNOTATION)
+    if refusal is not None:
+        found[REFUSED, refusal.value] = Event(REFUSED, view.mask(f"{refusal.value} is refused: {refusal.why}"), warning=True)
+    return found
 
 
 def _ended(plan: PhasePlan) -> bool:

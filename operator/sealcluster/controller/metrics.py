@@ -15,8 +15,10 @@ from sealcluster.api import duration
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
+from sealcluster.core.state import Cause
 from sealcluster.engine import Report
 from sealcluster.rules.etcd import health as etcd_health
+from sealcluster.rules.power.messages import unusable_bmcs
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
 OBJECT = ("namespace", "name")
@@ -188,6 +190,9 @@ def _host_states(report: Report) -> dict[str, int]:
         "wanted": len(view.desired),
         "leaving": len(view.leaving),
         "unreachable": sum(host.error is not None for host in view.hosts.values()),
+        "off": sum(host.outage is not None and host.outage.may_be_off for host in view.hosts.values()),
+        "repairing": sum(host.outage is not None and host.outage.cause == Cause.REPAIR for host in view.hosts.values()),
+        "bmc_unusable": len(unusable_bmcs(view)),
         "joined": sum(node is not None for node in nodes.values()),
         "ready": sum(node is not None and node.ready for node in nodes.values()),
         "pressure": sum(node is not None and bool(node.pressure) for node in nodes.values()),

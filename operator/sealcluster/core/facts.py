@@ -12,6 +12,7 @@ from sealcluster.core.generation import Generation
 from sealcluster.core.image_content import ContentFacts
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe, PodProbe
+from sealcluster.core.power import HeldUp
 from sealcluster.core.volumes import LocalVolume
 
 
@@ -180,6 +181,8 @@ class HostFacts:
     """OCI architecture name: ``amd64``, ``arm64``."""
     skew: float
     """Seconds by which the host's clock is ahead of the observer's clock. The error is at most half the round-trip time."""
+    hardware_id: str = ""
+    """The UUID that the firmware gives the machine; empty if it gives none."""
     cpus: int = 1
     memory_mib: int = 0
     cgroup: int = 2
@@ -354,6 +357,8 @@ class NodeFacts:
     """(key, effect) of the taints that we set, from an annotation of the Node; None: we never changed its taints."""
     pressure: tuple[str, ...] = ()
     """Those of its conditions ``DiskPressure``, ``MemoryPressure`` and ``PIDPressure`` that are True."""
+    stale: bool = False
+    """True if its kubelet has stopped reporting. One that reports NotReady still runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -414,6 +419,8 @@ class ClusterFacts:
     """By control-plane host, those that were requested from its API server; None: it did not tell. Only observed before and during an upgrade."""
     local_volumes: Mapping[str, tuple[LocalVolume, ...]] = field(default_factory=dict)
     """By host. Only observed for hosts that leave or are to be drained; a host without an entry was not observed yet."""
+    held_up: Mapping[str, HeldUp] = field(default_factory=dict)
+    """By host. Only observed for the first few silent hosts with a stale Node."""
     stored_settings: tuple[Setting, ...] | None = None
     """Flags and feature gates in kubeadm's ConfigMaps, except for the defaults. Only observed before an upgrade."""
     unbound_volumes: frozenset[str] = frozenset()

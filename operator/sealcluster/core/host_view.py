@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
-from sealcluster.core.state import InventoryEntry
+from sealcluster.core.state import InventoryEntry, Outage, Step
 
 if TYPE_CHECKING:
     from sealcluster.api import Host
 
 BOOT_TIME = 900.0
 """Seconds for which the silence of a host that is being updated counts as its reboot. Large servers need several minutes."""
+
+
+def unless_ended(outage: Outage | None) -> Outage | None:
+    """Return the outage as `HostView` has it."""
+    return None if outage is None or outage.step == Step.ENDED else outage
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +64,21 @@ class HostView:
     node_replaced: bool = False
     """True if the host's Node was deleted and registered again since the host joined and booted, and the new Node has another pod network than the
     bridge on the host."""
+    node_stale_for: float = 0.0
+    """Seconds for which its kubelet has certainly been silent; 0 unless its Node is stale."""
+    refuses_connections: bool = False
+    """True if the last observation failed because nothing listens at its SSH port."""
+    outage: Outage | None = None
+    """Its outage, unless that has ended."""
+
+    def with_outage(self, outage: Outage | None) -> HostView:
+        """A copy with this record of an outage."""
+        return replace(self, outage=unless_ended(outage))
+
+    @property
+    def silent(self) -> bool:
+        """True if nothing has answered at its SSH port. A refused login or connection is an answer."""
+        return self.error is not None and self.error.reason is Reason.HOST_UNREACHABLE and not self.refuses_connections
 
     @property
     def roles(self) -> tuple[str, ...]:
@@ -96,8 +117,10 @@ class HostView:
 
     @property
     def maintenance(self) -> bool:
-        """True if a person has set the host aside. Nothing is changed there but its Node, which is drained."""
-        return self.spec is not None and bool(self.spec.maintenance) and not self.leaving
+        """True if a person has set the host aside, or has it switched off. Nothing is changed there but its Node, which is drained."""
+        if self.spec is None or self.leaving:
+            return False
+        return bool(self.spec.maintenance) or (self.outage is not None and self.outage.drains)
 
     @property
     def kubelet_text(self) -> str:

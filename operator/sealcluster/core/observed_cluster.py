@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -109,6 +110,10 @@ class ObservedCluster:
     """Seconds on a clock that never jumps, for intervals."""
     observed_for: float = 0.0
     """Seconds since this operator began to observe the cluster."""
+    calm_for: float = math.inf
+    """Seconds since the API was last unreadable, or many hosts failed together. Nodes need time to recover from that."""
+    own_boot_id: str = ""
+    """Boot ID of the machine on which this process runs; empty: unknown."""
     deleting: bool = False
     drained: frozenset[str] = frozenset()
     """Leaving nodes that were seen without pods."""

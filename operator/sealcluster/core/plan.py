@@ -24,6 +24,8 @@ class Stops(Enum):
     """Also etcd, or anything else on its host, for a while."""
     HOST = auto()
     """Its host, for as long as a person likes."""
+    POWER = auto()
+    """Its host, by cutting the power. The host may never boot again."""
     MEMBER = auto()
     """The membership of a host in the cluster and in etcd, for good."""
     CLUSTER = auto()

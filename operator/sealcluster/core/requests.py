@@ -12,6 +12,7 @@ from itertools import count
 
 from sealcluster.api import (
     APPROVE_ANNOTATION,
+    POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
@@ -20,7 +21,7 @@ from sealcluster.api import (
 from sealcluster.core.digest import digest
 from sealcluster.core.state import Refusal, StateRecord
 
-REQUESTS = (RESTORE_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, SNAPSHOT_ANNOTATION)
+REQUESTS = (RESTORE_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, SNAPSHOT_ANNOTATION, POWER_ANNOTATION)
 
 ARMED_FOR = 600.0
 """Seconds for which a refused request waits for its obstacle to go: a host reboots, or an edit of the spec follows."""
@@ -35,6 +36,7 @@ def latest(state: StateRecord, annotation: str) -> str:
     """The value with which the latest restore, rotation or round of snapshots began; empty if there was none."""
     values = {
         APPROVE_ANNOTATION: state.approval,
+        POWER_ANNOTATION: state.power_request,
         RESTORE_ANNOTATION: state.restore.request,
         ROTATE_AUTHORITIES_ANNOTATION: state.rotation.request,
         ROTATE_ENCRYPTION_KEY_ANNOTATION: state.encryption.request,

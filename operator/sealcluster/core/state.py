@@ -28,7 +28,20 @@ KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
 UNKNOWN_MACHINE = "unknown"
 """Machine ID of a host that did not answer when the records were rebuilt from other hosts."""
-_ONLY_IF_SET = frozenset({"abandoned", "application", "descriptions", "former_rootfs", "keeps_images", "protects_hosts"})
+_ONLY_IF_SET = frozenset(
+    {
+        "abandoned",
+        "application",
+        "descriptions",
+        "former_rootfs",
+        "keeps_images",
+        "protects_hosts",
+        "bmcs",
+        "outages",
+        "power_request",
+        "repairs",
+    }
+)
 """Fields that are stored only with a value. Otherwise the copy of the records on the hosts of every earlier cluster would be out of date."""
 NOT_A_RECORD = "reading the state record: it is not a SealCluster state record"
 
@@ -229,6 +242,74 @@ class LostClaim(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class BmcRecord(Record):
+    """The latest comparison of a host with the BMC that its entry names."""
+
+    place: str = ""
+    """Address and port of the BMC."""
+    hardware_id: str = ""
+    """The UUID that the host had."""
+    doubt: str = ""
+    """Why the BMC is not proven to be the host's own; empty: it is."""
+    time: float = 0.0
+
+
+class Cause(StrEnum):
+    """Why a host has an outage: `spec.hostRepair`, or the verb of a person's request."""
+
+    REPAIR = "repair"
+    ON = "on"
+    OFF = "off"
+    CYCLE = "cycle"
+    IS_OFF = "is-off"
+
+
+class Step(StrEnum):
+    """What is next in an outage."""
+
+    SWITCH_OFF = "switch-off"
+    FREE = "free"
+    OFF = "off"
+    """Nothing, until a person switches the host on."""
+    SWITCH_ON = "switch-on"
+    BOOT = "boot"
+    ENDED = "ended"
+    """The host runs, and only has to take pods again."""
+
+
+@dataclass(frozen=True, slots=True)
+class Outage(Record):
+    """A host that we switch, or that a person has reported to be off."""
+
+    cause: str
+    step: str
+    request: str = ""
+    """Value of the annotation that asked for it."""
+    began: float = 0.0
+    time: float = 0.0
+    """When the step began. While the power is being cut: when that was last ordered."""
+    orders: int = 0
+    """Orders that the BMC may have got in this step."""
+    drains: bool = False
+    """True if the host was at work. It then counts as in maintenance, so that it is drained first and taken back afterwards."""
+    boot_id: str = ""
+    """The boot that is to end; empty if the host did not answer."""
+    freed: bool = False
+    """True once its Node was seen without pods and volumes."""
+    note: str = ""
+    """Why it ended although the host was never off."""
+
+    @property
+    def may_be_off(self) -> bool:
+        """True from the first order to cut the power until the host is back."""
+        return bool(self.orders) if self.step == Step.SWITCH_OFF else self.step != Step.ENDED
+
+    def at(self, step: Step, now: float) -> Outage:
+        """A copy in which this step begins."""
+        return replace(self, step=step, time=now, orders=0)
+
+
+@dataclass(frozen=True, slots=True)
 class FlagCheck(Record):
     """What the programs of a Kubernetes version last said about the cluster's flags and feature gates."""
 
@@ -332,6 +413,12 @@ class StateRecord(Record):
     """Names of hosts that have left the cluster, the latest last. A restore of etcd may bring their Nodes back."""
     lost_claims: Mapping[str, LostClaim] = field(default_factory=dict)
     """By the name of the volume, until the claim is deleted or a host of that name is back."""
+    bmcs: Mapping[str, BmcRecord] = field(default_factory=dict)
+    outages: Mapping[str, Outage] = field(default_factory=dict)
+    repairs: Mapping[str, float] = field(default_factory=dict)
+    """When `spec.hostRepair` last ordered the power to be cut. Like the two fields before it, by host."""
+    power_request: str = ""
+    """The latest value of the annotation `power` that was accepted."""
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
     seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
@@ -385,7 +472,13 @@ class StateRecord(Record):
         """A copy without this host. If its `kubeadm init` is not known to have succeeded, another host may make the next attempt."""
         init = replace(self.init, host="") if self.init.host == name and not self.init.initialized else self.init
         changing = "" if self.changing == name else self.changing
-        return replace(self, init=init, changing=changing, inventory={k: v for k, v in self.inventory.items() if k != name})
+        by_host: dict[str, Any] = {key: _without(getattr(self, key), name) for key in ("inventory", "bmcs", "outages", "repairs")}
+        return replace(self, init=init, changing=changing, **by_host)
+
+    def with_outage(self, name: str, outage: Outage | None) -> StateRecord:
+        """A copy in which the host has this outage, or none."""
+        others = _without(self.outages, name)
+        return replace(self, outages=others | {name: outage} if outage is not None and name in self.inventory else others)
 
     def with_released(self, *names: str) -> StateRecord:
         """A copy that remembers that these hosts have left, because a restore of etcd may bring their Nodes back."""
@@ -404,9 +497,10 @@ class StateRecord(Record):
         """A copy from which the next `kubeadm init` builds the control plane again, after all its hosts were lost. `snapshot`: see `rebuild`."""
         workers = {name: entry for name, entry in self.inventory.items() if "control-plane" not in entry.roles}
         fence = self.fence + TAKEOVERS  # newer than every record that was written since the backup
-        return replace(
-            self._before_rebuild(), fence=fence, rebuild=snapshot, init=InitRecord(), inventory=workers, changing="", from_backup=True
-        )
+        state = self._before_rebuild()
+        for name in self.inventory.keys() - workers.keys():
+            state = state.without_host(name)
+        return replace(state, fence=fence, rebuild=snapshot, init=InitRecord(), changing="", from_backup=True)
 
     def with_guest(self, image: str, record: GuestRecord) -> StateRecord:
         """A copy with this result for the application image."""
@@ -468,12 +562,17 @@ class StateRecord(Record):
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
         of_images = ((ImageRecord, name) for name in ("images", "upgrade_path", "former_rootfs"))
-        for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), *of_images):
+        for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), (BmcRecord, "bmcs"), (Outage, "outages"), *of_images):
             data[name] = {key: _parse(kind, record) for key, record in data.get(name, {}).items()}
         return _parse(cls, data)
 
 
 R = TypeVar("R", bound=Record)
+V = TypeVar("V")
+
+
+def _without(values: Mapping[str, V], name: str) -> dict[str, V]:
+    return {key: value for key, value in values.items() if key != name}
 
 
 def _parse(kind: type[R], data: Mapping[str, Any]) -> R:

@@ -15,6 +15,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.backoff import failure
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.observer import Observer
+from sealcluster.phases import Phase
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -49,13 +50,14 @@ class ActionResults:
         last_failure = self._observer.failures.get(action.key)
         return last_failure is not None and now < last_failure.retry_at
 
-    def fail_if_futile(self, action: Action) -> bool:
+    def fail_if_futile(self, action: Action, phase: Phase) -> bool:
         """Record a failure and return True if the action has succeeded too often without effect."""
         if self._successes.get(action.key, 0) < FUTILE_SUCCESSES:
             return False
         self._successes[action.key] = FUTILE_SUCCESSES - 1
         text = f"{action.title}: it succeeded {FUTILE_SUCCESSES} times in a row and is still needed ({action.why})"
-        self.failed(action, SealError(text, host=action.host or None, step=action.title))
+        error = SealError(text, reason=phase.futile_reason, host=action.host or None, step=action.title, remedy=phase.futile_remedy)
+        self.failed(action, error)
         return True
 
     def succeeded(self, action: Action) -> None:

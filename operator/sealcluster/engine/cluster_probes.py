@@ -13,6 +13,7 @@ from sealcluster.core.ports import Workload
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.add_on_monitor import AddOnMonitor
 from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.dead_host_monitor import DeadHostMonitor
 from sealcluster.engine.deprecated_apis import DeprecatedApis
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.lost_claims import LostClaims
@@ -41,6 +42,7 @@ class ClusterProbes:
         self._volumes = VolumeMonitor(known)
         self._stored_settings = StoredSettings(known)
         self._lost_claims = LostClaims(known)
+        self._dead_hosts = DeadHostMonitor(known)
         self._ready_nodes: frozenset[str] = frozenset()
         self._nodes_changed_at = float("-inf")
         self._requests_at = float("-inf")
@@ -71,6 +73,7 @@ class ClusterProbes:
             stored_settings=await self._stored_settings.observe(view),
             drain_blockers=await self._drain_blockers(known.to_drain),
             local_volumes=await self._volumes.observe(facts),
+            held_up=await self._dead_hosts.observe(facts),
             unbound_volumes=await self._lost_claims.observe(),
             add_ons=await self._add_ons.observe(facts),
         )

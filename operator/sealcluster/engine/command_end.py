@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 
-from sealcluster.api import validate_change
+from sealcluster.api import POWER_ANNOTATION, validate_change
 from sealcluster.api.conditions import ConditionType
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
@@ -18,15 +19,22 @@ from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
 from sealcluster.rules.handover import can_leave_to_operator, waits_only_for_workers
 from sealcluster.status.display import Audience
+from sealcluster.status.outcome import ended_power_request
 from sealcluster.status.report import Report
+from sealcluster.status.requests import requests
 
 LAST_LINES = 20
 """Lines of a failed step's output with which a command ends."""
 AFTER_STOP = Audience(ManagedBy.COMMAND_LINE, resume="the command again")
 
 
-def is_finished(report: Report, *, is_new: bool = False) -> bool:
-    """Returns True if the command has nothing left to wait for. `is_new`: the cluster's first `run` is unfinished."""
+def is_finished(report: Report, *, is_new: bool = False, asked: Mapping[str, str] | None = None) -> bool:
+    """Returns True if the command has nothing left to wait for.
+
+    `is_new`: the cluster's first `run` is unfinished. `asked`: the annotations that this command has set.
+    """
+    if asked and POWER_ANNOTATION in asked:
+        return ended_power_request(requests(report.view), asked) is not None or _needs_user(report)
     if report.view.deleting:
         return report.released or _needs_user(report)
     if former_cluster(report.view) is not None:

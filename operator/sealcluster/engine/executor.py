@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import copy
 import hashlib
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
+from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
@@ -21,13 +22,17 @@ from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import OWN_FAILURE, PIECE, File, Job, JobResult, Pieces, PutFiles
 from sealcluster.core.ports import PKI, Backups, Fence, Management, PartFiles, Progress, Records, Workload
+from sealcluster.core.ports.power import BmcTarget, Power, System
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.bmc_access import bmc_target
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.state_store import StateStore
 from sealcluster.engine.upload_meter import UploadMeter
 from sealcluster.render.part_files import tar_files
+
+T = TypeVar("T")
 
 PERMANENT_FAILURE = 65
 """Exit code of an installation of packages that another attempt will not mend."""
@@ -243,11 +248,35 @@ class Executor:
         """Observe a host now."""
         await self._observer.observe(host)
 
+    async def look_again(self, hosts: Sequence[str]) -> ClusterView:
+        """Observe these hosts and the cluster's API now, and return all that is known."""
+        observer = self._observer
+        names = [name for name in hosts if name in observer.observations]
+        for name in names:
+            observer.observations[name].end_backoff()
+        await observer.observe_hosts(names)
+        await observer.observe_cluster()
+        return observer.view({})
+
     async def hold(self, host: str) -> HostFacts | None:
         """Show the host our fencing number, so that no older operator can start anything there, then observe it."""
         await self.run(host, fence_job(self._state_store.state.fence), reason=Reason.HOST_CHANGE_FAILED)
         await self._observer.observe(host)
         return self._observer.facts.get(host)
+
+    # --- BMCs --------------------------------------------------------------------------------------------------
+    async def systems(self, host: str) -> tuple[System, ...]:
+        """Read the BMC that the host's entry names."""
+        return await self._with_bmc(host, self._observer.ports.bmcs.systems)
+
+    async def switch(self, host: str, system: System, power: Power) -> None:
+        """Give that BMC an order."""
+        await self._with_bmc(host, lambda bmc: self._observer.ports.bmcs.switch(bmc, system, power))
+
+    async def _with_bmc(self, host: str, call: Callable[[BmcTarget], Awaitable[T]]) -> T:
+        observer = self._observer
+        bmc = await bmc_target(observer.desired, observer.secrets, observer.host_spec(host), observer.first_keys)
+        return await observer.refused_logins.unless_refused(bmc, call)
 
     # --- the management plane and the new cluster ----------------------------------------------------------------
     async def create_pki(self, pki: PKI) -> None:

@@ -12,7 +12,7 @@ from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.deliveries import ImageUse
 from sealcluster.core.facts import ClusterFacts, HostFacts
-from sealcluster.core.host_view import HostView
+from sealcluster.core.host_view import HostView, unless_ended
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.kept_images import DamagedCopy
 from sealcluster.core.masking import SecretMask, current_mask
@@ -26,6 +26,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.backup_store import BackupStore
+from sealcluster.engine.bmc_access import RefusedLogins
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
 from sealcluster.engine.gate_monitor import GateMonitor
@@ -74,6 +75,9 @@ class Knowledge:
     """True once `cluster` is the result of an observation."""
     retried_at: float | None = None
     """See `ObservedCluster`."""
+    troubled_at: float = float("-inf")
+    """Monotonic time at which the API was last unreadable, or many hosts failed together."""
+    refused_logins: RefusedLogins = field(default_factory=RefusedLogins)
     reader: LearningReader = field(init=False)
     secrets: SecretCache = field(init=False)
     first_keys: FirstHostKeys = field(init=False)
@@ -208,6 +212,8 @@ class Knowledge:
             now=self.ports.clock.now(),
             monotonic=now,
             observed_for=now - self.began,
+            calm_for=now - self.troubled_at,
+            own_boot_id=self.ports.boot_id,
             deleting=self.desired.deleting,
             drained=frozenset(self.drained),
             differences=dict(self.differences),
@@ -278,6 +284,9 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         node_missing=observation.node_missing,
         node_missing_for=now - observation.node_missing_since if observation.node_missing else 0.0,
         node_replaced=observation.node_replaced,
+        node_stale_for=0.0 if observation.node_stale_since is None else now - observation.node_stale_since,
+        refuses_connections=observation.error is not None and observation.refuses_connections,
+        outage=unless_ended(known.state.outages.get(name)),
     )
 
 

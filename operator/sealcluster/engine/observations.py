@@ -11,6 +11,11 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.engine.async_utils import monotonic
 
+NODE_GRACE = 40.0
+"""Seconds for which a kubelet has been silent when Kubernetes marks its Node. It is 50 from v1.32 on."""
+JUST_FAILED = 5.0
+"""Seconds for which a failed observation is as good as a new one."""
+
 
 @dataclass
 class Observation:
@@ -33,6 +38,12 @@ class Observation:
     failures: int = 0
     unreachable_since: float = 0.0
     """Start of the first failed observation in a row. Valid only beside `error`."""
+    failed_at: float = 0.0
+    """End of the last failed observation."""
+    refuses_connections: bool = False
+    """True if it failed because nothing listens at the SSH port. Valid only beside `error`."""
+    node_stale_since: float | None = None
+    """Since when the kubelet has certainly been silent; None unless its Node is stale."""
     node_missing: int = 0
     """Observations of the cluster's API in a row that found no Node of this joined host."""
     node_missing_since: float = 0.0
@@ -58,6 +69,14 @@ class Observation:
     etcd_down: tuple[float, float] | None = None
     """When the host was first and last observed without a healthy etcd member; None if it has one or is unreachable."""
 
+    def end_backoff(self) -> None:
+        """Let the next observation try an unreachable host, unless that has failed this very moment."""
+        is_unreachable = self.error is not None and not self.error.terminal
+        if is_unreachable and monotonic() - self.failed_at > JUST_FAILED:
+            self.retry_at = 0.0
+        elif is_unreachable:
+            self.retry_at = max(self.retry_at, self.failed_at + JUST_FAILED)
+
     def track_pods(self, now: float) -> None:
         """Update `manifests` and `etcd_down` from the facts that were observed at `now`.
 
@@ -82,6 +101,10 @@ class Observation:
 
     def track_node(self, node: NodeFacts | None, *, reachable: bool) -> None:
         """Update what is known of the host's Node after an observation of the cluster's API."""
+        if node is None or not node.stale:
+            self.node_stale_since = None
+        elif self.node_stale_since is None:
+            self.node_stale_since = monotonic() - NODE_GRACE
         membership = self._boot_and_join()
         is_missing = reachable and node is None and membership is not None
         if is_missing:

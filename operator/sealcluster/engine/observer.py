@@ -9,13 +9,13 @@ from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy
 from sealcluster.core.api_server_files import check_text, is_on_hosts
-from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.errors import PortClosed, SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
-from sealcluster.core.state import UNKNOWN_MACHINE
+from sealcluster.core.state import UNKNOWN_MACHINE, Step
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
@@ -25,6 +25,7 @@ from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.observations import Observation
 from sealcluster.engine.observed_certificates import check_host_certificates
 from sealcluster.rules.missing_inputs import text_problems
+from sealcluster.rules.power.repair import failing_together
 from sealcluster.rules.rollout.refusals import has_refused, is_refusal
 
 log = logging.getLogger("sealcluster.engine")
@@ -58,6 +59,7 @@ class Observer(Knowledge):
         With `keep_refusals`, a host does not try the same settings again that it has refused: each try stops a part of it.
         """
         self.secrets.forget()
+        self.refused_logins.forget()
         kept = self._standing_refusals() if keep_refusals else {}
         self.failures.clear()
         self.failures.update(kept)
@@ -301,12 +303,18 @@ class Observer(Knowledge):
         terminal = isinstance(error, TerminalError)
         entry = self.state.inventory.get(name)
         is_updating = entry is not None and entry.drained_for_update
-        may_be_booting = is_updating and not terminal and now - observation.unreachable_since < BOOT_TIME
+        outage = self.state.outages.get(name)
+        is_switched_on = outage is not None and outage.step == Step.BOOT and not terminal
+        may_be_booting = is_switched_on or (is_updating and not terminal and now - observation.unreachable_since < BOOT_TIME)
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())
         if may_be_booting:
             pause = min(pause, BOOT_POLL)
         observation.retry_at = now + pause
-        remedy = remedy_for_swap(error, self.state, self.host_spec(name)) or error.remedy
+        observation.failed_at = monotonic()
+        spec = self.host_spec(name)
+        is_forwarded = spec is not None and bool(spec.forwarded)  # the router may be the one that refuses
+        observation.refuses_connections = isinstance(error, PortClosed) and error.host == name and not is_forwarded
+        remedy = remedy_for_swap(error, self.state, spec) or error.remedy
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = None
         self.network.saw_host(name, None, None, now)
@@ -333,9 +341,17 @@ class Observer(Knowledge):
         self.api_observed = True
         for name, observation in self.observations.items():
             observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
+        if self.desired.spec.host_repair is not None and self._is_troubled():
+            self.troubled_at = monotonic()
         if self.gates.watching and self.pki is not None:
             await self.gates.observe(self.workload(), facts)
         await self._observe_network_objects()
+
+    def _is_troubled(self) -> bool:
+        """Return True if the API is unreadable, or many hosts fail together."""
+        if not self.cluster.reachable:
+            return True
+        return any(node.stale for node in self.cluster.nodes.values()) and bool(failing_together(self.view({})))
 
     async def _observe_network_objects(self) -> None:
         """Read the pod network's objects if that is due, or if a person has asked for a retry.

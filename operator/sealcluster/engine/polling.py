@@ -15,6 +15,7 @@ from sealcluster.engine.image_resolver import ImageResolver
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import all_actions
 from sealcluster.engine.scheduler import Scheduler
+from sealcluster.rules.power.repair import seconds_until_repair
 from sealcluster.status.report import Report
 
 POLL = 1.0
@@ -111,7 +112,8 @@ class Polling:
         seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(plans)), default=RESYNC)
         if self._under_repair(view, report):
             seconds = min(seconds, REPAIR)
-        return max(0.2, min(seconds, _refresh_interval(view)))
+        repairs = filter(None, (seconds_until_repair(view, host) for host in view.desired))
+        return max(0.2, min(seconds, _refresh_interval(view), *repairs))
 
     def _retry_times(self, plans: Mapping[str, PhasePlan]) -> list[float]:
         """Return the times at which failed actions and unreachable hosts are to be tried again."""

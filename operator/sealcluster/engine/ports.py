@@ -9,6 +9,7 @@ from sealcluster.api import SealClusterSpec
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Backups, Certs, Clock, Hosts, Images, Management, Workloads
+from sealcluster.core.ports.power import Bmcs
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,7 @@ class Ports:
     management: Management
     workloads: Workloads
     backups: Backups
+    bmcs: Bmcs
     clock: Clock
     random: Callable[[], float]
     """Returns a number in [0, 1), for jitter."""
@@ -48,3 +50,5 @@ class Ports:
     """Creates a cluster id."""
     secrets_of_settings: tuple[str, ...] = field(default=(), repr=False)
     """The logins of the proxy and the mirrors, which the adapters use for all clusters."""
+    boot_id: str = ""
+    """Boot ID of the machine on which this process runs; empty: unknown."""

@@ -187,7 +187,12 @@ class RecordsGuard:
         """Make these records the newest ones: begin a generation after the hosts', under a new manager."""
         parts = self._parts(view)
         manager = new_manager(view.state.holder, view.state.fence, int(view.now))
-        return await self._update(lambda state: generations.with_superseding_generation(state, newer, manager, parts))
+
+        def newest(state: StateRecord) -> StateRecord:
+            state = generations.without_served_power_request(state, view, newer)
+            return generations.with_superseding_generation(state, newer, manager, parts)
+
+        return await self._update(newest)
 
     async def _take_over(self, view: ClusterView, newer: Sequence[Generation]) -> bool:
         """Import the hosts' keys, and make these records the newest ones.

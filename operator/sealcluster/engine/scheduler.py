@@ -87,7 +87,7 @@ class Scheduler:
                 continue
             if action.type.changes_members and any(other.type.changes_members for other in self.running.values()):
                 continue
-            if self._results.fail_if_futile(action):
+            if self._results.fail_if_futile(action, self._planner.phases[action.phase]):
                 continue
             self.running[action.queue] = action
             by_host.setdefault(action.host, []).append(action)

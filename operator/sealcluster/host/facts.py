@@ -85,6 +85,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         boot_id=_NOT_IN_IDS.sub("_", word("boot-id")),
         arch=printable(linux.oci_arch(texts["arch"].strip()), MAX_WORD),
         skew=linux.timestamp(texts["date"]) - (sent + started) / 2,
+        hardware_id=_NOT_IN_IDS.sub("_", word("hardware-id")),
         cpus=linux.integer(texts.get("cpus", "")) or 1,
         memory_mib=linux.integer(texts.get("memory", "")) // 1024,
         cgroup=2 if "cgroup2" in raw else 1,

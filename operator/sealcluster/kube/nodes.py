@@ -43,6 +43,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         our_labels=_recorded_labels(annotations.get(LABELS_ANNOTATION)),
         our_taints=_recorded(annotations[TAINTS_ANNOTATION]) if TAINTS_ANNOTATION in annotations else None,
         pressure=tuple(kind for kind in PRESSURES if kind in true),
+        stale=ready.get("status") == "Unknown",
     )
 
 

@@ -24,14 +24,14 @@ from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, Serv
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
-from sealcluster.core.ports.workload import Remains
+from sealcluster.core.ports.workload import OFF_FOR_GOOD, Remains
 from sealcluster.kube import bootstrap_tokens, discovery
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
-from sealcluster.kube.lost_node import free_round
+from sealcluster.kube.lost_node import free_round, pods_on, remove_our_taint
 from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
@@ -198,16 +198,26 @@ class KubeWorkload:
         _, blocked = await self._call(lambda client: evict_round(client, node, force=force, empty_dir=empty_dir, dry_run=True))
         return blocked
 
-    async def free_node(self, name: str, uid: str) -> Remains:
-        """One round of `lost_node.free_round`."""
+    async def pods_on(self, node: str) -> list[Object]:
+        """Return the pods that would have to leave this Node."""
+        return list(await self._call(lambda client: pods_on(client, node)))
 
-        async def free(client: KubeClient) -> Remains:
+    async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
+        """One round of `lost_node.free_round`."""
+        return await self._change_taints(lambda client: free_round(client, name, uid, value))
+
+    async def return_node(self, name: str) -> None:
+        """Remove our out-of-service taint."""
+        await self._change_taints(lambda client: remove_our_taint(client, name))
+
+    async def _change_taints(self, change: Callable[[KubeClient], Awaitable[T]]) -> T:
+        async def repeated(client: KubeClient) -> T:
             for _ in range(PATCH_ATTEMPTS - 1):
                 with suppress(Conflict):  # controllers taint the Node too
-                    return await free_round(client, name, uid)
-            return await free_round(client, name, uid)
+                    return await change(client)
+            return await change(client)
 
-        return await self._call(free)
+        return await self._call(repeated)
 
     async def delete_node(self, name: str, uid: str) -> None:
         """Delete the Node with this UID. Does nothing if it is gone or replaced by a new Node with the same name."""

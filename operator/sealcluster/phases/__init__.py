@@ -12,6 +12,7 @@ from sealcluster.phases.base import Context, Executor, Phase
 from sealcluster.phases.bootstrap import Bootstrap
 from sealcluster.phases.certificate_authorities import CertificateAuthorities
 from sealcluster.phases.certificates import Certificates
+from sealcluster.phases.check_bmcs import CheckBmcs
 from sealcluster.phases.claim import ClaimHosts
 from sealcluster.phases.control_plane_address import ControlPlaneAddress
 from sealcluster.phases.distribute_registry import DistributeRegistry
@@ -32,6 +33,7 @@ from sealcluster.phases.load_balancer import LoadBalancer
 from sealcluster.phases.maintenance import Maintenance
 from sealcluster.phases.move_hosts import MoveHosts
 from sealcluster.phases.node_settings import NodeSettings
+from sealcluster.phases.power import PowerControl
 from sealcluster.phases.preflight import Preflight
 from sealcluster.phases.prune_registry import PruneFormerImages
 from sealcluster.phases.pull_container_images import PullContainerImages
@@ -67,6 +69,8 @@ PHASES: tuple[Phase, ...] = (
     ControlPlaneAddress(),
     DriftRepair(),
     EtcdSpace(),
+    CheckBmcs(),
+    PowerControl(),
     RemoveHosts(),
     Maintenance(),
     ReplaceAuthorities(),

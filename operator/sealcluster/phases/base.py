@@ -19,6 +19,7 @@ from sealcluster.core.needs import Installation
 from sealcluster.core.ops import File, Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, TextUse, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
+from sealcluster.core.ports.power import Power, System
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 
@@ -104,6 +105,18 @@ class Executor(Protocol):
         """Observe this host again now, for an action whose second half depends on its first."""
         ...
 
+    async def look_again(self, hosts: Sequence[str]) -> ClusterView:
+        """Observe these hosts and the cluster's API now, even if the hosts have just failed, and return all that is known."""
+        ...
+
+    async def systems(self, host: str) -> tuple[System, ...]:
+        """Read the BMC that the host's entry names."""
+        ...
+
+    async def switch(self, host: str, system: System, power: Power) -> None:
+        """Give that BMC an order."""
+        ...
+
     async def hold(self, host: str) -> HostFacts | None:
         """Show the host our fencing number, so that no older operator can start anything there, then observe it."""
         ...
@@ -148,6 +161,9 @@ class Phase(ABC):
     """State of a host while one of its actions runs there."""
     stall_reason: ClassVar[Reason] = Reason.WAIT_TIMED_OUT
     """Reason that is reported when something that it waits for on a host does not happen."""
+    futile_reason: ClassVar[Reason] = Reason.INTERNAL_ERROR
+    futile_remedy: ClassVar[str] = ""
+    """Reason and remedy that are reported when one of its actions keeps succeeding, and is needed again at once."""
     changes_nodes: ClassVar[bool] = False
     """True if its actions may change what the managed cluster's API reports."""
     cancel_on_deletion: ClassVar[bool] = True

@@ -52,6 +52,8 @@ class DriftRepair(Phase):
 
     name = "drift-repair"
     title = "repairing drift"
+    futile_reason = Reason.DRIFT_FOUND
+    futile_remedy = "a program on the host keeps undoing the repair, such as an agent for hardening or configuration: correct its rules"
     needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:

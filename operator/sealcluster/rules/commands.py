@@ -5,6 +5,7 @@ from __future__ import annotations
 from sealcluster.api import (
     ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
+    POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
@@ -12,6 +13,8 @@ from sealcluster.api import (
     SNAPSHOT_ANNOTATION,
     TAKE_OVER_ANNOTATION,
 )
+from sealcluster.core.power import PowerRequest
+from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
 
 _COMMANDS = {
@@ -47,6 +50,13 @@ def restore_command(view: ClusterView, request: str, lost: str = "") -> str:
     if lost:
         command += f" --acknowledge-lost {lost}"
     return f"sealcluster take-back {view.name}, then {command}" if view.inside else command
+
+
+def power_command(view: ClusterView, request: PowerRequest) -> str:
+    """Return how a person has hosts switched, or says that they are off."""
+    if view.by_operator and not view.inside:
+        return _annotate(view, POWER_ANNOTATION, unused_value(view.state, POWER_ANNOTATION, str(request)))
+    return f"sealcluster power {request.verb} {' '.join(request.hosts)} -c {view.name}"
 
 
 def loss_command(view: ClusterView, lost: str) -> str:

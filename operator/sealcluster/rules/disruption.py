@@ -51,7 +51,7 @@ _STOPPING_JOBS = (
     DEFRAGMENT_JOB,
 )
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
-_EXCLUSIVE_STOPS = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.MEMBER})
+_EXCLUSIVE_STOPS = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.POWER, Stops.MEMBER})
 """The disruptions that only one control-plane host may have at a time."""
 
 T = TypeVar("T")
@@ -153,6 +153,11 @@ def reason_not_to_disrupt(
     elif urgent or _is_down(view, host, stops):
         checks = (_no_other_host_stops,)
     return first_obstacle(checks, _Request(view, host, starting))
+
+
+def reason_to_keep_quorum(view: ClusterView, host: HostView) -> Wait | None:
+    """Return what the quorum needs before the host may be off for good. A member that we cannot reach may still vote."""
+    return _quorum_outlasts_maintenance(_Request(view, host, ())) if host.was_control_plane else None
 
 
 def _is_down(view: ClusterView, host: HostView, stops: Stops) -> bool:
@@ -285,6 +290,7 @@ _CHECKS: Mapping[Stops, _Checks] = {
     Stops.CONTROLLERS: (_no_other_host_stops, _others_serve),
     Stops.API_SERVER: (_no_other_host_stops, _others_serve, _an_api_server_stays),
     Stops.ETCD: (_no_other_host_stops, _quorum_stays, _others_serve, _third_member_has_joined),
+    Stops.POWER: (_quorum_outlasts_maintenance, _no_other_host_stops),
     Stops.MEMBER: (_no_other_host_stops,),
     Stops.HOST: (_quorum_outlasts_maintenance, _no_update_has_begun, _no_other_host_stops),
 }
@@ -316,6 +322,8 @@ def is_stopping(view: ClusterView, host: HostView) -> bool:
     """Return whether a job of ours stops the host's control plane, or has ended and left the host to reboot."""
     if running_job(host, *_STOPPING_JOBS):
         return True
+    if host.outage is not None and host.outage.may_be_off and host.facts is not None:
+        return True  # these facts may be older than the cut of its power
     if host.leaving or host.entry is None or not host.entry.drained_for_update:
         return False
     return host.booting or rebooting(view, host)

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from enum import StrEnum
 
-from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
+from sealcluster.api import POWER_ANNOTATION, TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation, new_manager
@@ -19,7 +19,8 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
-from sealcluster.core.state import StateRecord
+from sealcluster.core.requests import open_request, with_refusal
+from sealcluster.core.state import Refusal, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.commands import request_command
@@ -31,6 +32,7 @@ _SERVICE_ACCOUNTS = "serviceAccounts"
 _TEXTS = "texts"
 _RESTORE = "restore"
 _PROGRESS = "progress"
+_POWER = "power"
 _WORDS = {
     AUTHORITIES: "other certificate authorities",
     ENCRYPTION: "other keys that encrypt Secrets",
@@ -39,7 +41,7 @@ _WORDS = {
     _RESTORE: "a later restore of etcd",
 }
 """The words with which a message names a part of the records that differs."""
-_OF_THE_MANAGER = ("adopt", "pullSecretRefs", "ssh", "installPackages", "deletionPolicy", "paused")
+_OF_THE_MANAGER = ("adopt", "pullSecretRefs", "ssh", "installPackages", "hostRepair", "deletionPolicy", "paused")
 """Fields of the spec that tell how this manager works."""
 _SETTINGS = tuple(field.alias for field in SealClusterSpec.model_fields.values() if field.alias not in (None, "hosts", *_OF_THE_MANAGER))
 """All other fields but the hosts. They shape the cluster, and so does a field that is added later."""
@@ -64,6 +66,7 @@ def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
     for host in sorted(document["hosts"], key=lambda host: str(host["name"])):
         # How a manager reaches a host does not shape the cluster. The node address does.
         node_ip = host.get("nodeIP") or host["address"]
+        host.pop("bmc", None)
         hosts.append({**host, "nodeIP": node_ip, "address": None, "port": None, "ssh": None})
     parts[HOSTS] = _short_digest(hosts)
     return parts
@@ -93,6 +96,8 @@ def other_parts(view: ClusterView) -> dict[str, str]:
     }
     if all(reference in view.config_texts for reference in references):
         parts[_TEXTS] = _short_digest([view.config_texts[reference] for reference in references])
+    if state.power_request:
+        parts[_POWER] = _short_digest(state.power_request)
     if view.pki is not None:
         parts |= key_parts(view.pki)
     return parts
@@ -190,7 +195,7 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
     ours = view.state.current_generation
     if newest.manager != ours.manager:
         found.append(f"another manager ({newest.manager})")
-    theirs = {name: value for name, value in newest.parts if name != _PROGRESS}
+    theirs = {name: value for name, value in newest.parts if name not in (_PROGRESS, _POWER)}
     if view.state.rebuild and theirs.get(HOSTS) == dict(ours.parts).get(HOSTS):
         theirs.pop(HOSTS, None)  # the spec has new machines in the place of the lost ones
     for name, value in theirs.items():
@@ -200,6 +205,16 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
     if unknown_nodes and theirs.get(HOSTS, parts[HOSTS]) != parts[HOSTS]:
         found.append(f"Nodes that the records lack ({_first_names(unknown_nodes)})")
     return found
+
+
+def without_served_power_request(state: StateRecord, view: ClusterView, newer: Sequence[Generation]) -> StateRecord:
+    """Return the records with an open request to switch a host refused, if newer records have served one that these lack."""
+    value = open_request(state, view.annotations, POWER_ANNOTATION, view.now)
+    theirs = dict(newer[0].parts).get(_POWER) if newer else None
+    if not value or theirs in (None, _short_digest(state.power_request)):
+        return state
+    why = "newer records than these may have carried it out already; if it is still wanted, ask again"
+    return with_refusal(state, POWER_ANNOTATION, Refusal(value, why))
 
 
 def unrecorded_restore(view: ClusterView) -> tuple[str, str] | None:

@@ -9,7 +9,7 @@ import asyncssh
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import LOGIN_SECRET, SSH_USER, SUDO_SECRET, worded
-from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.errors import PortClosed, SealError, TerminalError, TransientError
 from sealcluster.core.ports import Credentials
 
 LINK_ERRORS = (asyncssh.DisconnectError, asyncssh.ChannelOpenError, OSError, EOFError)
@@ -19,9 +19,9 @@ _NOT_FOUND = 127
 """Exit code of a shell for a command that does not exist."""
 
 
-def unreachable(host: str, where: str, cause: str) -> TransientError:
+def unreachable(host: str, where: str, cause: str, kind: type[TransientError] = TransientError) -> TransientError:
     """The host does not answer or stopped answering."""
-    return TransientError(
+    return kind(
         f"reaching host {host} at {where}: {cause}",
         reason=Reason.HOST_UNREACHABLE,
         host=host,
@@ -67,6 +67,8 @@ def login_failure(host: str, where: str, credentials: Credentials, error: Except
         return unreachable(host, where, "connection timed out")
     if isinstance(error, asyncssh.ConnectionLost):
         return unreachable(host, where, "connection closed during login")
+    if isinstance(error, ConnectionRefusedError):
+        return unreachable(host, where, "connection refused", PortClosed)
     if isinstance(error, OSError):
         known = os.strerror(error.errno) if error.errno is not None and error.errno > 0 else ""  # asyncio's text repeats the address
         return unreachable(host, where, (known or error.strerror or str(error) or type(error).__name__).lower())

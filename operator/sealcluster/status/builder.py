@@ -39,6 +39,7 @@ from sealcluster.phases import Phase
 from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
+from sealcluster.rules.power.messages import describe
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.clusterfile import clusterfile
 from sealcluster.status.compact import compact
@@ -155,6 +156,8 @@ def _hosts(report: Report) -> tuple[HostStatus, ...]:
 def _host(report: Report, host: HostView, problem: Problem | None, action: Action | None, note: str | None) -> HostStatus:
     node = report.view.node(host)
     message = problem.message if problem else (note or (action.title if action else None))
+    if host.outage is not None and problem is None:
+        message = describe(host.name, host.outage)
     host_key = host.host_key or (host.entry.host_key if host.entry else "")
     return HostStatus(
         name=host.name,

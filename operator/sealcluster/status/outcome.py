@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from sealcluster.api import RETRY_ANNOTATION, ConditionStatus, ConditionType, RequestState, SealClusterStatus
+from sealcluster.api import (
+    POWER_ANNOTATION,
+    RETRY_ANNOTATION,
+    ConditionStatus,
+    ConditionType,
+    RequestState,
+    RequestStatus,
+    SealClusterStatus,
+)
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.api.status import Condition
+from sealcluster.status.conditions import shorten
+from sealcluster.status.requests import LONGEST
 
 STOPPED_FOR = 15.0
 """Seconds for which the operator must have stopped before a command ends. Its first status may still hold what it saw before."""
@@ -48,6 +58,8 @@ def patience(status: SealClusterStatus, asked: Mapping[str, str], settling: floa
 
     `settling` is that time for a cluster that is unhealthy: a replica that has just taken over does not know that pods are still starting.
     """
+    if ended_power_request(status.requests, asked) is not None:
+        return 0.0
     if working := true_condition(status, ConditionType.RECONCILING):
         return STOPPED_FOR if working.reason in _AWAITED else None
     if true_condition(status, ConditionType.STALLED) or true_condition(status, ConditionType.PAUSED):
@@ -65,3 +77,17 @@ def unfinished_request(status: SealClusterStatus, annotations: Mapping[str, str]
     plan = status.plan  # an operator of an earlier release
     is_unfinished = plan is not None and any(step.phase == phase for step in plan.steps)
     return annotations.get(annotation, "") if is_unfinished else ""
+
+
+def ended_power_request(requests: Iterable[RequestStatus] | None, asked: Mapping[str, str]) -> RequestStatus | None:
+    """Return a command's request to switch hosts, once it is done or refused. Such a command does not wait for Ready."""
+    value = shorten(asked.get(POWER_ANNOTATION, ""), LONGEST)
+    ours = (request for request in requests or () if (request.annotation, request.value) == (POWER_ANNOTATION, value))
+    return next((request for request in ours if request.state in (RequestState.DONE, RequestState.REFUSED)), None)
+
+
+def power_result(request: RequestStatus) -> tuple[str, bool]:
+    """Return what a command says of such a request, and whether it has succeeded."""
+    is_done = request.state is RequestState.DONE
+    what = request.value.partition("@")[0].replace(":", " ")
+    return f"power {what}: {'done' if is_done else f'refused: {request.message}'}", is_done

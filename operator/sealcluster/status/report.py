@@ -27,6 +27,7 @@ from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.rules.names import PULL_IMAGES
+from sealcluster.rules.power.messages import explained_error
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
@@ -213,7 +214,8 @@ def superseded(report: Report, message: str) -> Report:
 
 def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Problem, ...]:
     """Every problem once: unreachable hosts, problems that phases found, and failed actions."""
-    found = [h.error for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.maintenance or h.booting))]
+    unreachable = (h for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.maintenance or h.booting)))
+    found = [explained_error(view, host) for host in unreachable]
     found += [view.hold.problem] if view.hold is not None and view.hold.problem is not None else []
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sealcluster.api import (
+    POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
@@ -13,6 +14,7 @@ from sealcluster.api import (
 )
 from sealcluster.core.authorities import rotating
 from sealcluster.core.requests import REQUESTS, latest, refusal_of
+from sealcluster.core.state import Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.etcd.snapshots import open_request
@@ -48,6 +50,8 @@ def _state(view: ClusterView, annotation: str) -> RequestState:
         running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(hosts_with_old_authorities(view))
     elif annotation == ROTATE_ENCRYPTION_KEY_ANNOTATION:
         running = bool(record.encryption.key)
+    elif annotation == POWER_ANNOTATION:
+        running = any(outage.request == record.power_request and outage.step != Step.OFF for outage in record.outages.values())
     else:
         current = view.annotations.get(annotation) == record.snapshot_request
         running = current and any(open_request(view, h) for h in view.serving_control_plane if h.facts is not None)

@@ -12,6 +12,7 @@ from sealcluster.rules.kept_images import copy_warnings
 from sealcluster.rules.kubelet_settings import kubelet_warnings
 from sealcluster.rules.local_volumes import volume_warnings
 from sealcluster.rules.lost_claims import lost_claims
+from sealcluster.rules.power.messages import power_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.status.conditions import shorten
@@ -32,6 +33,7 @@ def status_warnings(view: ClusterView) -> tuple[str, ...]:
 
 
 def _warnings(view: ClusterView) -> Iterator[str]:
+    yield from power_warnings(view)
     yield from removed_apis(view)
     yield from unchecked_flags(view)
     yield from lost_claims(view)

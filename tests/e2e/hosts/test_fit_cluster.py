@@ -73,13 +73,13 @@ def no_forwarding(machine):
 
 
 @contextmanager
-def no_cni_programs(machine):
-    """Flannel's own program is not the image's, so no repair brings it back."""
-    machine.exec("mv /opt/cni/bin /opt/cni/away")
+def no_subnet_file(machine):
+    """Takes away what Flannel's CNI program needs. Missing programs would be repaired before they are named."""
+    machine.exec("mv /run/flannel/subnet.env /run/flannel/away")
     try:
         yield
     finally:
-        machine.exec("mkdir -p /opt/cni/bin && cp -a /opt/cni/away/. /opt/cni/bin && rm -r /opt/cni/away")
+        machine.exec("mv /run/flannel/away /run/flannel/subnet.env")
 
 
 @contextmanager
@@ -107,11 +107,12 @@ def dropping_forwarded_packets(machines):
             machine.exec("nft delete table ip fault")
 
 
-def test_pods_on_a_worker_that_forwards_nothing_and_lacks_its_cni_programs(here, limit):
+def test_pods_on_a_worker_that_forwards_nothing_and_cannot_start_new_ones(here, limit):
     assert here.condition("NetworkHealthy")["message"] == f"pod traffic, Services and DNS work on {len(CONTROL_PLANE) + 1} hosts"
     machine = here.site.lab.machines[WORKER]
-    with no_forwarding(machine), no_cni_programs(machine):
+    with no_forwarding(machine), no_subnet_file(machine):
         assert_named(here, limit, "m4 forwards no packets of pods: set net.ipv4.ip_forward=1 there", "new pods cannot start on m4: ")
+        here.told("the agent to be suspected", lambda: "keeps undoing the repair" in here.condition("Drifted")["message"], 120)
 
 
 def test_pods_behind_a_firewall_that_lets_their_host_pass(here, limit):

@@ -263,7 +263,8 @@ class ControlPlanes:
             if machine and kube.cni and node.pod_subnet:
                 machine.connect_pods(node.pod_subnet)
                 self.pod_network.start_agent(machine, node, kube, now)
-        if not kube.cni if beats else now - node.seen_at > NODE_GRACE:
+        node.stale = not beats and now - node.seen_at > NODE_GRACE
+        if node.stale or (beats and not kube.cni):
             node.ready, node.healthy_since = False, None
         elif beats and node.healthy_since is None:
             node.healthy_since = now

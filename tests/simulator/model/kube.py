@@ -44,6 +44,7 @@ class ModelNode:
     """Time of the last heartbeat."""
     ready_delay: float = 0.0
     ready: bool = False
+    stale: bool = False
     pods: int = 0
     """Number of pods to evict."""
     pressure: tuple[str, ...] = ()

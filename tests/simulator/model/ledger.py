@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 Start = tuple[str, str, str, int]
@@ -31,6 +32,8 @@ class Ledger:
     """By machine: round trips of the operator."""
     trace: list[str] = field(default_factory=list)
     """One line per event, in order. Equal seeds give equal traces."""
+    on_freeing: Callable[[str], None] = lambda _machine: None
+    """Called whenever the pods of a machine are freed without its kubelet."""
     violations: list[str] = field(default_factory=list)
 
     def note(self, now: float, text: str) -> None:

@@ -22,11 +22,12 @@ def held_by(api: ObjectApi, host: str, kind: tuple[str, str]) -> list[ObjectId]:
     return [ObjectId.of(found) for found in api.select(*kind) if found["spec"].get("nodeName") == host]
 
 
-def free(api: ObjectApi, node: ModelNode) -> Remains:
+def free(api: ObjectApi, node: ModelNode, value: str) -> Remains:
     """Taint the Node. Its pods go if it is NotReady or its kubelet stops them, and their volumes are detached some seconds later."""
     model, now = api.model, api.model.now()
+    model.ledger.on_freeing(node.machine)
     if all(key != OUT_OF_SERVICE for key, _, _ in node.taints):
-        node.taints = (*node.taints, (OUT_OF_SERVICE, "nodeshutdown", "NoExecute"))
+        node.taints = (*node.taints, (OUT_OF_SERVICE, value, "NoExecute"))
         model.note(f"node {node.name} is out of service")
     if not node.ready or model.control_planes.kubelet_reports(model.machine(node.machine), api.kube, now):
         node.freed_at = node.freed_at or now

@@ -6,6 +6,7 @@ import base64
 import hashlib
 import ipaddress
 import math
+import uuid
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -114,6 +115,7 @@ class Machine:
     address: str
     port: int = 22
     machine_id: str = ""
+    hardware_id: str = ""
     hostname: str = ""
     hardware: Hardware = field(default_factory=Hardware)
     login: Login = field(default_factory=Login)
@@ -219,6 +221,7 @@ class Machine:
 
     def __post_init__(self) -> None:
         self.machine_id = self.machine_id or hashlib.md5(self.name.encode(), usedforsecurity=False).hexdigest()
+        self.hardware_id = self.hardware_id or str(uuid.uuid5(uuid.NAMESPACE_DNS, self.name))
         self.hostname = self.hostname or self.name
         if not self.host_key:
             self.change_host_key()

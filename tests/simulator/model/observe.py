@@ -54,6 +54,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         boot_id=machine.boot_id,
         arch=hardware.arch,
         skew=now + machine.skew - observer_now,
+        hardware_id=machine.hardware_id,
         cpus=hardware.cpus,
         memory_mib=hardware.memory_mib,
         cgroup=hardware.cgroup,

@@ -14,7 +14,7 @@ from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
-from sealcluster.core.ports.workload import Remains
+from sealcluster.core.ports.workload import OFF_FOR_GOOD, OFF_FOR_NOW, OUT_OF_SERVICE, Remains
 from simulator.model import lost_nodes
 from simulator.model.etcd import NO_SPACE
 from simulator.model.etcd_ops import WRITES_PER_SECOND
@@ -172,11 +172,23 @@ class ModelWorkload:
         blocked = (await self._kube(f"looking at the pods of {node}")).blocked_evictions.get(node, "")
         return (blocked,) if blocked else ()
 
-    async def free_node(self, name: str, uid: str) -> Remains:
+    async def pods_on(self, node: str) -> list[Object]:
+        """Return the pods of a node."""
+        pods = self._objects(await self._kube(f"listing the pods of {node}")).select("v1", "Pod")
+        return [pod for pod in pods if pod["spec"].get("nodeName") == node]
+
+    async def return_node(self, name: str) -> None:
+        """Remove the out-of-service taint of an outage."""
+        node = (await self._writable(f"returning node {name}")).nodes.get(name)
+        if node is not None:
+            node.taints = tuple(taint for taint in node.taints if taint[:2] != (OUT_OF_SERVICE, OFF_FOR_NOW))
+            node.freed_at = 0.0
+
+    async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         """Taint a node as out of service if its UID matches."""
         kube = await self._writable(f"freeing node {name}")
         node = kube.nodes.get(name)
-        return lost_nodes.free(self._objects(kube), node) if node is not None and node.uid == uid else Remains()
+        return lost_nodes.free(self._objects(kube), node, value) if node is not None and node.uid == uid else Remains()
 
     async def delete_node(self, name: str, uid: str) -> None:
         """Delete a node if its UID matches."""
@@ -292,4 +304,5 @@ def _facts(node: ModelNode) -> NodeFacts:
         our_labels=node.our_labels,
         our_taints=node.our_taints,
         pressure=node.pressure,
+        stale=node.stale,
     )

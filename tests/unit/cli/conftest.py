@@ -21,6 +21,7 @@ from sealcluster.kube.client import KubeClient
 from simulator.clock import EPOCH, VirtualClock, VirtualLoop
 from simulator.fake_kube import FakeKube
 from simulator.fake_store import FakeStore
+from simulator.model.bmcs import ModelBmcs
 from simulator.model.certs import ModelCerts
 from simulator.model.host import ModelHosts
 from simulator.model.images import CNI, ROOTFS, ModelImages
@@ -62,6 +63,7 @@ class ModelConnections:
             management=management,
             workloads=self.environment.workloads,
             backups=self.environment.store,
+            bmcs=self.environment.bmcs,
             clock=clock,
             random=self.chance.random,
             token=lambda: f"{self.chance.getrandbits(24):06x}.{self.chance.getrandbits(64):016x}",
@@ -101,6 +103,7 @@ class ModelEnvironment:
         self.certs = ModelCerts(self.model.timing)
         self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
+        self.bmcs = ModelBmcs(self.model)
 
     @functools.cached_property
     def kube(self):

@@ -17,6 +17,7 @@ from sealcluster.cli.options import CommonOptions
 from sealcluster.controller.manager import Manager
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.pivot import put_text
 from sealcluster.kube.resources import DEPLOYMENTS, SEALCLUSTERS
 from simulator.model.images import CNI, ROOTFS
 
@@ -50,7 +51,8 @@ class Managed:
 
     def __call__(self, line, **how):
         command, *words = shlex.split(line.format(folder=self.cli.folder))
-        return self.cli(command, *self.options, *words, **how)
+        subcommand = [words.pop(0)] if command == "power" else []
+        return self.cli(command, *subcommand, *self.options, *words, **how)
 
     def start_operator(self):
         if self.own:
@@ -72,6 +74,9 @@ class Managed:
 
     def patch(self, patch):
         self.environment.run(KubeClient(self.environment.kube).patch(SEALCLUSTERS, "default", patch, self.namespace))
+
+    def put_secret(self, name, texts):
+        self.environment.run(put_text(KubeClient(self.environment.kube), self.namespace, "Secret", name, texts))
 
     def write_manifest(self, name, change):
         document = yaml.safe_load(self("status -o yaml").out)
@@ -143,6 +148,8 @@ TABLE = [
     ("preflight -o json", works('"passed": true')),
     ("preflight --password-file {folder}/password", works("checks"), NO_EFFECT, works("checks")),
     ("preflight -f {folder}/more.yaml", works("w  ")),
+    ("power status", refused("has no bmc")),
+    ("power on default-m1", (3, "has no bmc"), ASKED, (3, "has no bmc")),
     ("logs", works("no failed steps")),
     ("logs -o json", works('"failures": []')),
     ("logs default-m1 --jobs 2 --step claim", works("jobs on default-m1"), NO_EFFECT, works("jobs on default-m1")),

@@ -23,6 +23,8 @@ _SERVICE_PREFIXES = range(12, 29)
 
 _IPV6_SERVICE_PREFIXES = range(108, 125)
 
+_SHORTEST_SILENCE = 60
+
 _NODE_PREFIX = 24
 """Prefix length of each Node's part of the pod network, unless spec.kubeadm sets node-cidr-mask-size."""
 
@@ -44,8 +46,18 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         _window_errors,
         _gate_errors,
         _adoption_errors,
+        _repair_errors,
     )
     return [error for check in checks for error in check(spec)]
+
+
+def _repair_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    if spec.host_repair is None:
+        return
+    if duration(spec.host_repair.after).total_seconds() < _SHORTEST_SILENCE:
+        yield FieldError("spec.hostRepair.after", "must be at least 1m, because Kubernetes needs almost as long to notice a dead Node")
+    if all(host.bmc is None for host in spec.hosts):
+        yield FieldError("spec.hostRepair", "needs hosts with a bmc: add that to their entries in spec.hosts, or remove this field")
 
 
 def _network_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

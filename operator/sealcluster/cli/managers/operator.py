@@ -27,7 +27,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Refused
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.status.display import without_operator
-from sealcluster.status.outcome import cause_of, has_seen, is_ready, patience
+from sealcluster.status.outcome import cause_of, ended_power_request, has_seen, is_ready, patience, power_result
 
 INTERVAL = 2.0
 """Seconds between two reads of the SealCluster."""
@@ -127,6 +127,10 @@ class RemoteOperator:
             raise typer.Exit(errors.INTERRUPTED) from None
         if output is not Format.TEXT:
             emit(shown.document, output)
+        if (request := ended_power_request(shown.status.requests, asked)) is not None:
+            text, is_done = power_result(request)
+            print_message(text)
+            return 0 if is_done else errors.BLOCKED
         if is_ready(shown.status):
             count = len(shown.hosts)
             print_message(f"{self.name} {self.ready_words}: {count} node{'s' if count != 1 else ''}, Kubernetes {shown.status.version}")

@@ -15,6 +15,9 @@ from sealcluster.core.ports.pki import PKI
 
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 """The taint that tells Kubernetes that a Node's machine is off."""
+OFF_FOR_GOOD = "nodeshutdown"
+OFF_FOR_NOW = "sealcluster"
+"""Values of that taint. Only one with the second value is removed when its host returns."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,8 +94,16 @@ class Workload(Protocol):
         """Return why pods of this Node could not be evicted now, without evicting any. Options as for `evict_pods`."""
         ...
 
-    async def free_node(self, name: str, uid: str) -> Remains:
+    async def pods_on(self, node: str) -> list[Object]:
+        """Return the pods that would have to leave this Node."""
+        ...
+
+    async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         """Taint the Node with this UID as out of service. If it is not Ready, delete its pods without waiting for its kubelet."""
+        ...
+
+    async def return_node(self, name: str) -> None:
+        """Remove that taint from the Node, if its value is `OFF_FOR_NOW`."""
         ...
 
     async def delete_node(self, name: str, uid: str) -> None:

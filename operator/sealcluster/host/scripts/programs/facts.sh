@@ -15,6 +15,7 @@ show() {
 }
 
 show machine-id "$R/etc/machine-id"
+show hardware-id "$R/sys/class/dmi/id/product_uuid"
 show hostname "$R/proc/sys/kernel/hostname"
 show boot-id "$R/proc/sys/kernel/random/boot_id"
 boot=$line

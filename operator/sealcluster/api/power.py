@@ -1,0 +1,60 @@
+"""The BMC of a host, and the automatic repair of dead hosts."""
+
+from typing import Annotated, ClassVar
+
+from sealcluster.api.base import ApiModel, Rule
+from sealcluster.api.messages import matching
+from sealcluster.api.references import KeyRef, SecretRef
+from sealcluster.api.scalars import DnsName, Duration, Flag, Port
+
+Fingerprint = Annotated[
+    str,
+    matching(
+        r"^[0-9a-fA-F]{2}(:?[0-9a-fA-F]{2}){31}$",
+        "must be the SHA-256 fingerprint of a certificate: 64 hexadecimal digits, with or without colons",
+        max_length=95,
+    ),
+]
+
+
+class Bmc(ApiModel):
+    """Baseboard management controller that switches a host on and off. SealCluster speaks Redfish over HTTPS with it."""
+
+    rules: ClassVar[tuple[Rule, ...]] = (
+        Rule(
+            cel="has(self.caSecretRef) != has(self.fingerprint)",
+            holds=lambda bmc: (bmc.ca_secret_ref is None) != (bmc.fingerprint is None),
+            message="needs exactly one of caSecretRef and fingerprint, so that the password goes to no other server",
+        ),
+    )
+
+    address: DnsName
+    """IPv4 address or DNS name of the BMC, without https:// and without a path."""
+
+    port: Port = 443
+    """Port of its Redfish service."""
+
+    credentials_secret_ref: SecretRef
+    """Secret with the keys username and password. The account must be allowed to switch the power."""
+
+    ca_secret_ref: KeyRef | None = None
+    """Key of a Secret with the certificate authorities (PEM) that sign the BMC's certificate. The certificate must have address as a name."""
+
+    fingerprint: Fingerprint | None = None
+    """SHA-256 fingerprint of the BMC's certificate, for one that is self-signed."""
+
+    direct: Flag | None = None
+    """Whether to connect to the BMC directly although the host has a bastion. Default: through the host's bastion, if it has one."""
+
+    @property
+    def place(self) -> str:
+        """Address and port."""
+        return f"{self.address}:{self.port}"
+
+
+class HostRepair(ApiModel):
+    """When the operator switches a dead host off, frees its pods and switches it on again."""
+
+    after: Duration = "10m"
+    """How long both the kubelet and the SSH server must have been silent, at least 1m. Choose more than your slowest host needs for a reboot.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""

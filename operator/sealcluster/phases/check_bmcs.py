@@ -1,0 +1,59 @@
+"""Prove that each BMC is that of its host, while the host still answers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.state import BmcRecord, StateRecord
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.names import CHECK_BMCS
+from sealcluster.rules.power.proof import is_check_due, reason_to_doubt
+
+CHECK = ActionType("check", "check that the BMC is the host's own", Stops.NOTHING)
+
+
+class CheckBmcs(Phase):
+    """The phase that compares BMCs with their hosts. It only reads them, and never changes Ready."""
+
+    name = CHECK_BMCS
+    title = "checking BMCs"
+    installs = False
+    needs_referenced_configs = False
+    acts_in_maintenance = True
+
+    def plan(self, view: ClusterView) -> PhasePlan:
+        """Plan a check of each BMC that has had none lately."""
+        hosts = (host for host in view.desired if is_check_due(view, host))
+        why = "only a proven BMC may switch the host"
+        return PhasePlan(tuple(Action(self.name, CHECK, host.name, why=why, parallel="bmc", housekeeping=True) for host in hosts))
+
+    def closing(self, view: ClusterView) -> tuple[Action, ...]:
+        """Return the checks that a command has not waited for."""
+        return self.plan(view).actions if view.hold is None and not view.deleting else ()
+
+    def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
+        """Return none: a check changes no host."""
+        return ()
+
+    async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Read the BMC, and record whether it is the host's own."""
+        host = view.hosts[action.host]
+        assert host.spec is not None and host.spec.bmc is not None
+        place = host.spec.bmc.place
+        systems = await context.executor.systems(host.name)
+        if reason_to_doubt(view, host, systems):
+            # The host may have died since it was observed. It must not lose its proof just when that is needed.
+            view = await context.executor.look_again((host.name,))
+            host = view.hosts.get(host.name, host)
+            systems = await context.executor.systems(host.name)
+        if host.facts is None:
+            return
+        record = BmcRecord(place, host.facts.hardware_id, reason_to_doubt(view, host, systems), context.clock.now())
+
+        def with_record(state: StateRecord) -> StateRecord:
+            return replace(state, bmcs={**state.bmcs, host.name: record}) if host.name in state.inventory else state
+
+        await context.executor.update_state(with_record)

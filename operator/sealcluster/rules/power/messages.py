@@ -1,0 +1,118 @@
+"""What people are told about dead hosts, their power and their BMCs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.host_view import HostView
+from sealcluster.core.objects import short_list
+from sealcluster.core.plan import Problem
+from sealcluster.core.power import HeldUp, PowerRequest
+from sealcluster.core.state import Cause, Outage, Step
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.commands import power_command
+from sealcluster.rules.names import CHECK_BMCS, POWER
+from sealcluster.rules.power.proof import current_record, reason_not_to_switch
+
+
+def describe(name: str, outage: Outage) -> str:
+    """Return how far the outage of this host has come."""
+    is_off = f"{name} was reported to be off" if outage.cause == Cause.IS_OFF else f"{name} is off"
+    freed = ", and its pods and volumes were freed" if outage.freed else ""
+    why = "its kubelet and its SSH server are silent" if outage.cause == Cause.REPAIR else "somebody has asked for that"
+    texts: dict[str, str] = {
+        Step.SWITCH_OFF: f"{name} is being switched off, because {why}",
+        Step.FREE: f"{is_off}; its pods and volumes are being freed",
+        Step.OFF: f"{is_off}{freed}",
+        Step.SWITCH_ON: f"{is_off}{freed}; it is being switched on",
+        Step.BOOT: f"{name} was switched on, and has not answered yet",
+    }
+    return texts.get(outage.step) or outage.note or f"{name} is back"
+
+
+def _command(view: ClusterView, verb: Cause, host: HostView) -> str:
+    return power_command(view, PowerRequest(verb, (host.name,)))
+
+
+def _how_to_switch_on(view: ClusterView, host: HostView) -> str:
+    if reason_not_to_switch(view, host):
+        return "switch it on; it then returns by itself"
+    return f"to switch it on: {_command(view, Cause.ON, host)}"
+
+
+def _how_to_free(view: ClusterView, host: HostView) -> str:
+    text = f"if you have made sure that it is off, free its pods: {_command(view, Cause.IS_OFF, host)}"
+    if reason_not_to_switch(view, host):
+        return text
+    return f"to switch it off, free its pods and switch it on: {_command(view, Cause.CYCLE, host)}; {text}"
+
+
+def _held_text(held: HeldUp) -> str:
+    parts = []
+    if held.pods:
+        volumes = f", and the volumes of {short_list(held.claims)}" if held.claims else ""
+        parts.append(f"it holds up the pods {short_list(held.pods)}{volumes}")
+    if held.local_claims:
+        parts.append(f"only it has the data of {short_list(held.local_claims)}")
+    return "; ".join(parts)
+
+
+def explained_error(view: ClusterView, host: HostView) -> Problem:
+    """Return the problem of an unreachable host, with what it holds up and how to free that."""
+    assert host.error is not None
+    error, outage = host.error, host.outage
+    if not host.silent or host.leaving or view.deleting:
+        return error
+    if outage is not None and outage.may_be_off and outage.step != Step.SWITCH_OFF:
+        remedy = _how_to_switch_on(view, host) if outage.step == Step.OFF else "it returns by itself once it has booted"
+        error = replace(error, message=describe(host.name, outage), remedy=remedy)
+    held = view.cluster.held_up.get(host.name, HeldUp())
+    if held == HeldUp():
+        return error
+    needs_freeing = bool(held.pods) and (outage is None or outage.step != Step.FREE)
+    remedy = "; or ".join(filter(None, (_how_to_free(view, host), error.remedy))) if needs_freeing else error.remedy
+    return replace(error, message=f"{error.message}; {_held_text(held)}", remedy=remedy)
+
+
+def not_repaired(view: ClusterView, host: HostView, why: str) -> Problem:
+    """Return the problem of a dead host that needs a person."""
+    return Problem(Reason.HOST_NOT_REPAIRED, f"repairing {host.name}: {why}", host.name, POWER, _how_to_free(view, host))
+
+
+def not_back(view: ClusterView, host: HostView, minutes: float) -> Problem:
+    """Return the problem of a host that has not booted."""
+    text = f"{host.name} was switched on more than {minutes:.0f} minutes ago, and does not answer"
+    remedy = f"look at its console; to try again: {_command(view, Cause.CYCLE, host)}"
+    return Problem(Reason.HOST_NOT_REPAIRED, text, host.name, POWER, remedy)
+
+
+def doubted_bmcs(view: ClusterView) -> dict[str, str]:
+    """Return why BMCs have failed the comparison with their hosts, by host."""
+    doubted = (host for host in view.desired if (record := current_record(view, host)) is not None and record.doubt)
+    return {host.name: f"{reason_not_to_switch(view, host)}; nothing is switched through it" for host in doubted}
+
+
+def unusable_bmcs(view: ClusterView) -> dict[str, str]:
+    """Return why BMCs have failed that comparison or could not be read for it, by host."""
+    found = doubted_bmcs(view)
+    for failure in view.failures.values():
+        if failure.problem.phase == CHECK_BMCS:
+            found[failure.problem.host] = "; ".join(filter(None, (failure.problem.message, failure.problem.remedy)))
+    return found
+
+
+def power_warnings(view: ClusterView) -> Iterator[str]:
+    """Yield which hosts are being switched or are off, and which could not be repaired if they died."""
+    for host in view.hosts.values():
+        if host.outage is not None and host.outage.cause != Cause.IS_OFF:
+            remedy = f"; {_how_to_switch_on(view, host)}" if host.outage.step == Step.OFF else ""
+            yield describe(host.name, host.outage) + remedy
+    yield from unusable_bmcs(view).values()
+    if view.spec.host_repair is None:
+        return
+    if not view.by_operator:
+        yield "spec.hostRepair has no effect while the command line manages the cluster, because only an operator repairs hosts"
+    elif names := [str(host.name) for host in view.spec.hosts if host.bmc is None]:
+        yield f"spec.hostRepair does not cover the hosts without a bmc: {short_list(names)}"

@@ -1,0 +1,109 @@
+"""Decide whether `spec.hostRepair` may switch a dead host off."""
+
+from __future__ import annotations
+
+from sealcluster.api import duration
+from sealcluster.core.host_view import HostView
+from sealcluster.core.objects import short_list
+from sealcluster.core.state import Outage, Step
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.disruption import reason_to_keep_quorum
+from sealcluster.rules.power.proof import reason_not_to_switch
+
+BOOT_DEADLINE = 600.0
+"""Seconds within which a host that was switched on must answer."""
+REPAIR_LASTS = 86400.0
+"""Seconds after a repair in which a host gets no other. One that dies again so soon needs a person."""
+HOSTS_PER_FAILURE = 10
+"""If more than one host in so many fails, the cause is probably the network or the power supply, which no BMC mends."""
+
+
+def is_dead(view: ClusterView, host: HostView) -> bool:
+    """Return True if neither the cluster nor we hear anything from the host."""
+    node = view.node(host)
+    return host.silent and node is not None and node.stale
+
+
+def is_overdue(view: ClusterView, outage: Outage) -> bool:
+    """Return True if the host was switched on long ago, and has not answered."""
+    return outage.step == Step.BOOT and abs(view.now - outage.time) >= BOOT_DEADLINE
+
+
+def is_own_host(view: ClusterView, host: HostView) -> bool:
+    """Return True if this process runs on the host. A container has the boot ID of its host."""
+    node = view.node(host)
+    boots = (host.facts.boot_id if host.facts else "", node.boot_id if node else "")
+    return bool(view.own_boot_id) and view.own_boot_id in boots
+
+
+def _is_repairable(view: ClusterView, host: HostView) -> bool:
+    """Return True for a dead host whose silence has no cause that we know, in a cluster whose spec asks for repairs."""
+    if view.spec.host_repair is None or not view.by_operator or not is_dead(view, host):
+        return False
+    if host.entry is None or host.spec is None or host.leaving or host.maintenance:
+        return False
+    is_moving = bool(host.entry.moved_from) or host.wanted_ip != host.node_ip
+    is_restored = view.state.restore.running or bool(view.state.rebuild)
+    return not (is_moving or is_restored or host.booting)
+
+
+def _patience(view: ClusterView, host: HostView) -> float | None:
+    """Return for how many seconds a dead host must be silent before its repair; None if it is no case for one."""
+    if view.spec.host_repair is None or host.outage is not None or not _is_repairable(view, host):
+        return None
+    return duration(view.spec.host_repair.after).total_seconds()
+
+
+def has_been_dead_for_long(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has been silent for the set time. It then gets a repair, or people are told why not."""
+    patience = _patience(view, host)
+    return patience is not None and min(host.unreachable_for, host.node_stale_for) >= patience
+
+
+def seconds_until_repair(view: ClusterView, host: HostView) -> float | None:
+    """Return how much longer a dead host waits; None if it is no case for a repair. The wait begins anew after wider trouble."""
+    patience = _patience(view, host)
+    if patience is None:
+        return None
+    return max(0.0, patience - min(host.unreachable_for, host.node_stale_for, view.calm_for))
+
+
+def failing_together(view: ClusterView) -> list[str]:
+    """Return the hosts that fail without a known cause, if they are too many for repairs; otherwise none."""
+    failing = []
+    for host in view.desired:
+        node = view.node(host)
+        is_meant = host.maintenance or host.booting or (host.outage is not None and host.outage.step == Step.OFF)
+        if node is not None and (host.silent or node.stale) and not is_meant:
+            failing.append(host.name)
+    return failing if len(failing) > max(1, len(view.desired) // HOSTS_PER_FAILURE) else []
+
+
+def reason_to_leave_dead(view: ClusterView, host: HostView) -> str:
+    """Return why only a person can repair this dead host; empty if we may."""
+    if failing := failing_together(view):
+        return f"{len(failing)} hosts fail together ({short_list(failing)}), which points to the network or the power supply"
+    repaired_at = view.state.repairs.get(host.name)
+    if host.outage is None and repaired_at is not None and abs(view.now - repaired_at) < REPAIR_LASTS:
+        return "a repair has been tried already within the last 24 hours"
+    if is_own_host(view, host):
+        return "the operator itself runs there"
+    if wait := reason_to_keep_quorum(view, host):
+        return f"its etcd member may still vote, and the quorum needs {wait}"
+    return reason_not_to_switch(view, host)
+
+
+def busy_host(view: ClusterView) -> HostView | None:
+    """Return a host that is being switched or rebooted by us. A repair begins only after that."""
+    for host in view.desired:
+        outage = host.outage
+        is_switched = outage is not None and outage.may_be_off and outage.step != Step.OFF and not is_overdue(view, outage)
+        is_next = outage is not None and outage.step == Step.SWITCH_OFF and not outage.drains
+        if is_switched or is_next or host.booting:
+            return host
+    return None
+
+
+def still_needs_repair(view: ClusterView, host: HostView) -> bool:
+    """Return True if a repair that has begun may order the BMC to cut the power."""
+    return _is_repairable(view, host) and not reason_to_leave_dead(view, host)

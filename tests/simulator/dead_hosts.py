@@ -1,0 +1,201 @@
+"""Random scenario from a seed: hosts die while networks part, BMCs misbehave and operators are killed.
+
+Nobody helps until the end. Then a person switches on what is off, and the cluster must become Ready without a trace.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from typing import Any
+from unittest import mock
+
+from sealcluster.api import POWER_ANNOTATION, SealClusterSpec
+from sealcluster.api.conditions import Reason
+from sealcluster.core.ports.power import Power
+from sealcluster.core.ports.workload import OUT_OF_SERVICE
+from sealcluster.core.state import Cause
+from sealcluster.engine import polling
+from sealcluster.status.report import Report
+from sealcluster.status.warnings import warnings
+from simulator import clock, faults, specs
+from simulator.model import bmcs
+from simulator.scenarios import Outcome, finish
+from simulator.simulation import Simulation, describe
+
+STEP = 5.0
+UNTOLD = 120.0
+"""Virtual seconds for which a running operator may say nothing of a host that is off by our order."""
+OTHER_FAULTS = ("cut-link", "isolate", "partition", "workload-5xx", "management-down", "operator-dies", "second-operator")
+
+
+def with_bmcs(spec: SealClusterSpec, after: str | None = "1m", **wrong: str) -> SealClusterSpec:
+    """Return the spec with a BMC for each host, and with repairs. `wrong` gives hosts the BMCs of other machines."""
+    document = spec.dump()
+    for host in document["hosts"]:
+        host["bmc"] = bmcs.entry(wrong.get(host["name"], host["name"]))
+    return SealClusterSpec.model_validate(document | ({"hostRepair": {"after": after}} if after else {}))
+
+
+class PowerChecks:
+    """The invariants of repairs, checked against the model. It also gives the cluster the Secret of its BMCs."""
+
+    def __init__(self, sim: Simulation) -> None:
+        self._sim = sim
+        self._untold: dict[str, float] = {}
+        sim.management.set("Secret", "bmc", bmcs.SECRET)
+        sim.model.ledger.on_freeing = self._freeing
+
+    def _freeing(self, name: str) -> None:
+        outage = self._sim.management.history[-1].outages.get(name)
+        if outage is not None and outage.cause != Cause.IS_OFF and self._sim.bmcs.has_power(name):
+            self._sim.model.violate(f"the pods of {name} are freed although it has power")
+
+    def report(self, report: Report) -> None:
+        """Record a violation if a host is off by our order for long, and the status does not say what to do."""
+        sim, now = self._sim, self._sim.model.now()
+        told = {problem.host for problem in report.problems if problem.reason is Reason.HOST_NOT_REPAIRED}
+        for name in report.view.hosts.keys() & sim.model.machines.keys():
+            is_off_by_us = sim.bmcs.of(name).orders[-1:] == [Power.OFF] and not sim.bmcs.has_power(name)
+            if not is_off_by_us or name in told or any(text.startswith(f"{name} ") for text in warnings(report.view)):
+                self._untold.pop(name, None)
+            elif now - self._untold.setdefault(name, now) > UNTOLD:
+                self._untold[name] = float("inf")
+                sim.model.violate(f"{name} is left off without a word; {describe(report)}")
+
+
+class Night:
+    """What happens to a cluster while nobody watches."""
+
+    def __init__(self, sim: Simulation, rng: random.Random) -> None:
+        self._sim, self._rng = sim, rng
+        self._requests = 0
+
+    def _host(self) -> str:
+        return self._rng.choice(sorted(self._sim.model.machines))
+
+    async def freeze(self) -> None:
+        """A host stops, and keeps its power."""
+        self._sim.bmcs.freeze(self._host())
+
+    async def lose_power(self) -> None:
+        """A host goes off. If it was unplugged, its BMC does too."""
+        name = self._host()
+        self._sim.model.power_off(self._sim.model.machine(name))
+        self._sim.bmcs.of(name).answers = self._rng.random() < 0.5
+
+    async def isolate(self) -> None:
+        """A host runs on without its network, for long enough to be taken for dead."""
+        self._sim.model.network.isolated.add(self._host())
+
+    async def ask(self) -> None:
+        """Somebody asks to switch a host."""
+        assert self._sim.desired is not None
+        self._requests += 1
+        value = f"{self._rng.choice(('on', 'off', 'cycle'))}:{self._host()}@{self._requests}"
+        self._sim.submit(self._sim.desired.spec, annotations={POWER_ANNOTATION: value})
+
+    async def kill_at_an_order(self) -> None:
+        """A host freezes, and the operator is killed within seconds of an order to its BMC."""
+        name = self._host()
+        bmc = self._sim.bmcs.of(name)
+        before = len(bmc.orders) + self._rng.randrange(2)
+        self._sim.bmcs.freeze(name)
+        for _ in range(240):
+            await asyncio.sleep(1)
+            if len(bmc.orders) > before:
+                break
+        await faults.KINDS["operator-dies"](self._sim, faults.Fault(0, "", 0, self._rng.choice((4, 60, 900))))
+
+    async def other_fault(self) -> None:
+        """A fault that heals by itself begins."""
+        fault = faults.Fault(0, self._rng.choice(OTHER_FAULTS), self._rng.randrange(1000), self._rng.choice((20, 90, 300)))
+        self._sim.model.spawn(_ignoring_result(faults.inject(self._sim, [fault])), str(fault))
+
+    def misbehave(self) -> Counter[str]:
+        """Give BMCs their faults, and count them."""
+        choices: dict[str, dict[str, Any]] = {
+            "slow BMC": {"delay": self._rng.choice((45, 150, 400))},
+            "busy BMC": {"busy": self._rng.randrange(1, 6)},
+            "deaf BMC": {"obeys": False},
+            "silent BMC": {"answers": False},
+            "no boot": {"boots": False},
+        }
+        drawn = {name: self._rng.choice(tuple(choices)) for name in sorted(self._sim.model.machines) if self._rng.random() < 0.4}
+        for name, kind in drawn.items():
+            vars(self._sim.bmcs.of(name)).update(choices[kind])
+        return Counter(drawn.values())
+
+    def morning(self) -> None:
+        """A person mends network and BMCs, and switches every machine on."""
+        sim = self._sim
+        sim.model.network.isolated.clear()
+        for name, machine in sim.model.machines.items():
+            vars(sim.bmcs.of(name)).update(answers=True, obeys=True, boots=True, busy=0, delay=5.0)
+            sim.model.power_on(machine)
+
+
+async def _ignoring_result(work: Awaitable[object]) -> None:
+    await work
+
+
+EVENTS: dict[str, Callable[[Night], Awaitable[None]]] = {
+    "freeze": Night.freeze,
+    "power-loss": Night.lose_power,
+    "isolation": Night.isolate,
+    "request": Night.ask,
+    "killed-at-an-order": Night.kill_at_an_order,
+    "other-fault": Night.other_fault,
+}
+"""The order matters: a seed selects by position."""
+
+
+async def _until_ready(sim: Simulation, night: Night) -> None:
+    """Do the morning's work again and again, because a slow BMC may obey only now, until nothing is left of the night."""
+    for _ in range(40):
+        night.morning()
+        await asyncio.sleep(90)
+        report = sim.alive[-1].last if sim.alive else None
+        if report is not None and report.ready and not report.view.state.outages:
+            return
+    raise AssertionError(f"not Ready in the morning; {describe(sim.operators[-1].last)}")
+
+
+def run(seed: int) -> tuple[Outcome, Counter[str]]:
+    """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. Also counts its events and orders."""
+    rng = random.Random(f"dead-hosts/{seed}")
+    spec = specs.spec(*rng.choice(((1, 1), (1, 1), (1, 2), (1, 2), (3, 0))))
+    names = [str(host.name) for host in spec.hosts]
+    swapped = dict(zip(names[-2:], names[:-3:-1], strict=True)) if rng.random() < 0.15 else {}
+    events = rng.choices(tuple(EVENTS), weights=(3, 1, 2, 2, 2, 3), k=rng.randrange(2, 5))
+    outcome, counts = Outcome(seed), Counter([*events, *(["swapped BMCs"] if swapped else [])])
+
+    async def scenario() -> None:
+        sim = Simulation(seed, with_bmcs(spec, **swapped))
+        sim.on_report, night = PowerChecks(sim).report, Night(sim, rng)
+        try:
+            await sim.run_until(lambda report: report.ready and len(report.view.state.bmcs) == len(names), 2400)
+            counts.update(night.misbehave())
+            for name in events:
+                sim.model.note(f"EVENT {name}")
+                await EVENTS[name](night)
+                await asyncio.sleep(rng.choice((5, 70, 150, 320)))
+            await asyncio.sleep(200)
+            sim.model.note("MORNING")
+            await _until_ready(sim, night)
+            kube = sim.model.kube_of(sim.state_id())
+            assert kube is not None
+            for node in kube.nodes.values():
+                assert not node.unschedulable and all(key != OUT_OF_SERVICE for key, _, _ in node.taints), f"{node.name} takes no pods"
+            counts["repairs"] += len(sim.management.history[-1].repairs)
+            outcome.seconds = sim.model.now() - clock.EPOCH
+        except AssertionError as error:
+            outcome.problems.append(str(error))
+        finish(sim, outcome)
+        await sim.end()
+
+    with mock.patch.object(polling, "POLL", STEP):
+        clock.run(scenario(), limit=86400.0)
+    return outcome, counts

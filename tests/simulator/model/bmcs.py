@@ -1,0 +1,114 @@
+"""BMCs of the model. They may be slow, silent, busy or deaf, and know nothing of the host that a spec names them for."""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from dataclasses import dataclass, field
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.errors import LoginRefused, TransientError
+from sealcluster.core.ports.power import BmcTarget, Power, System
+from simulator.model.model import Model
+
+TIMEOUT = 55.0
+PASSWORD = "bmc-password"
+SECRET = {"username": "admin", "password": PASSWORD}
+
+
+@dataclass
+class Bmc:
+    """The BMC of one machine."""
+
+    machine: str
+    answers: bool = True
+    delay: float = 5.0
+    """Seconds until an order takes effect. Meanwhile the state is PoweringOff or PoweringOn."""
+    obeys: bool = True
+    """False: it accepts orders, and does nothing."""
+    busy: int = 0
+    """Orders that it still refuses."""
+    boots: bool = True
+    """False: the machine gets power, but its system does not start."""
+    swaps_bytes: bool = False
+    password: str = PASSWORD
+    refused_logins: int = 0
+    orders: list[Power] = field(default_factory=list)
+    changing_to: Power | None = None
+    hangs_at: int = 0
+    """The boot in which the machine is frozen, or after which it starts: it has power, and does nothing."""
+
+
+def entry(name: str) -> dict[str, object]:
+    """Return the field `bmc` that names the BMC of this machine."""
+    return {"address": f"{name}.bmc", "credentialsSecretRef": {"name": "bmc"}, "fingerprint": "ab" * 32}
+
+
+class ModelBmcs:
+    """The BMCs of all machines. That of `m1` has the address `m1.bmc`."""
+
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._bmcs: dict[str, Bmc] = {}
+        self.names: dict[str, str] = {}
+        """The machines of those hosts that have another name than their machine."""
+
+    def of(self, name: str) -> Bmc:
+        """Return the BMC of the machine with this name."""
+        return self._bmcs.setdefault(name, Bmc(name))
+
+    def has_power(self, name: str) -> bool:
+        """Return True for a machine that runs, is frozen or boots."""
+        machine = self._model.machine(name)
+        return machine.powered or self.of(name).hangs_at == machine.boots
+
+    def freeze(self, name: str) -> None:
+        """Stop the machine while it keeps its power. It may still write to its volumes."""
+        machine = self._model.machine(name)
+        if machine.powered:
+            self._model.power_off(machine)
+            self.of(name).hangs_at = machine.boots
+
+    async def _connect(self, target: BmcTarget) -> Bmc:
+        bmc = self.of(target.address.removesuffix(".bmc"))
+        await asyncio.sleep(self._model.timing.sample("connect", target.address))
+        if not bmc.answers or bmc.machine not in self._model.machines:
+            await asyncio.sleep(TIMEOUT)
+            raise TransientError(f"reading the BMC of {target.host}: timed out", reason=Reason.BMC_UNAVAILABLE, host=target.host)
+        if target.password != bmc.password:
+            bmc.refused_logins += 1
+            raise LoginRefused(f"logging in to the BMC of {target.host}: 401", reason=Reason.BMC_UNAVAILABLE, host=target.host)
+        return bmc
+
+    async def systems(self, target: BmcTarget) -> tuple[System, ...]:
+        bmc = await self._connect(target)
+        identity = self._model.machine(bmc.machine).hardware_id
+        if bmc.swaps_bytes:
+            identity = str(uuid.UUID(bytes_le=uuid.UUID(identity).bytes))
+        power = Power.ON if self.has_power(bmc.machine) else Power.OFF
+        return (System("/redfish/v1/Systems/1", identity.upper(), f"Powering{bmc.changing_to}" if bmc.changing_to else power),)
+
+    async def switch(self, target: BmcTarget, system: System, power: Power) -> None:
+        bmc = await self._connect(target)
+        if bmc.machine != self.names.get(target.host, target.host):
+            self._model.violate(f"the BMC of {bmc.machine} has got an order that was meant for {target.host}")
+        if bmc.busy:
+            bmc.busy -= 1
+            raise TransientError(f"switching {target.host}: 409 busy", reason=Reason.BMC_UNAVAILABLE, host=target.host)
+        self._model.note(f"{bmc.machine}: its BMC is ordered {power}")
+        bmc.orders.append(power)
+        if bmc.obeys and bmc.changing_to is None:
+            bmc.changing_to = power
+            self._model.spawn(self._obey(bmc, power), f"bmc-{bmc.machine}")
+
+    async def _obey(self, bmc: Bmc, power: Power) -> None:
+        await asyncio.sleep(bmc.delay)
+        machine, bmc.changing_to = self._model.machine(bmc.machine), None
+        if power is Power.OFF:
+            self._model.power_off(machine)
+            bmc.hangs_at = 0
+        elif not self.has_power(machine.name):
+            bmc.hangs_at = boot = machine.boots
+            await asyncio.sleep(self._model.timing.sample("boot", machine.name))
+            if bmc.boots and bmc.hangs_at == boot == machine.boots:
+                self._model.power_on(machine)
