@@ -2,10 +2,11 @@
 
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 from labkit.manifests import ROOT
-from sealab import wheels
+from sealab import debian_python, wheels
 from sealab.command import run
 from sealimage.wheels import build
 
@@ -28,6 +29,24 @@ def install(folder: Path, source: Path = ROOT) -> Path:
     ]
     run(*pip, str(wheel), *map(str, wheels.pinned("amd64")), timeout=900)
     return folder / "venv/bin/sealcluster"
+
+
+_STARTER = """\
+#!/bin/sh
+folder=$(dirname "$(readlink -f "$0")")
+PYTHONPATH=$folder/packages exec "$folder/python/usr/bin/python3.11" -m sealcluster "$@"
+"""
+
+
+def unpack_with_python(folder: Path) -> None:
+    """Writes the command `sealcluster` into a new folder, with all that it needs on a lab machine. Those have no pip, and only a part of Python."""
+    (folder / "python").mkdir(parents=True)
+    debian_python.write(folder / "python", "amd64")
+    for wheel in (build(folder / "dist"), *wheels.pinned("amd64")):
+        with zipfile.ZipFile(wheel) as archive:
+            archive.extractall(folder / "packages")
+    (folder / "sealcluster").write_text(_STARTER)
+    (folder / "sealcluster").chmod(0o755)
 
 
 def command(program: Path, *words: str, timeout: float = 900) -> str:

@@ -1,6 +1,7 @@
 """The GitHub workflows are valid, can only read the repository, and run actions at fixed commits."""
 
 import re
+import stat
 import subprocess
 from pathlib import Path
 
@@ -14,6 +15,9 @@ from sealab.gobuild.toolchain import go, go_env
 WORKFLOWS = sorted((ROOT / ".github/workflows").glob("*.y*ml"))
 ACTIONLINT_MODULE = Path(__file__).parent / "actionlint"
 """The Go module that pins actionlint. Go compiles the program on first use, and keeps it in its cache."""
+
+FIRST_CLUSTER = ROOT / "hack/first-cluster.sh"
+"""It changes the machine that runs it, so only an end-to-end test runs it, on a lab machine."""
 
 each_workflow = pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.name)
 
@@ -32,6 +36,28 @@ def steps_of(path: Path) -> list[dict]:
 
 def test_a_workflow_runs_make_check():
     assert "make check" in [step.get("run") for path in WORKFLOWS for step in steps_of(path)]
+
+
+def test_a_scheduled_workflow_runs_only_the_script_of_the_first_cluster():
+    path = ROOT / ".github/workflows/first-cluster.yml"
+    assert "schedule" in yaml.safe_load(path.read_text())[True]  # YAML reads `on` as true
+    (command,) = (step["run"] for step in steps_of(path) if "run" in step)
+    assert str(FIRST_CLUSTER.relative_to(ROOT)) in command.split()
+    assert FIRST_CLUSTER.stat().st_mode & stat.S_IXUSR
+
+
+def test_shellcheck_accepts_the_script_of_the_first_cluster():
+    done = subprocess.run([SHELLCHECK, FIRST_CLUSTER], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout
+
+
+def test_the_script_creates_its_cluster_as_the_readme_does():
+    def options(file: Path) -> list[str]:
+        """Return the options of the first `sealcluster run`, without its hosts."""
+        line = next(line for line in file.read_text().splitlines() if line.startswith("sealcluster run "))
+        return re.findall(r"--(?!masters|nodes)\S+ \S+", line)
+
+    assert options(FIRST_CLUSTER) == options(ROOT / "README.md") != []
 
 
 @each_workflow
