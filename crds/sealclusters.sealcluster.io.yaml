@@ -65,7 +65,7 @@ spec:
                       type: string
                       x-kubernetes-validations:
                       - rule: self.matches("^((oci|docker)-archive:[^\\s:,]+(:[^\\s,]+)?|chart:(https?|oci)://([-a-zA-Z0-9._:/~]|%[0-9a-fA-F]{2})+/[-a-zA-Z0-9._]+:[-a-zA-Z0-9.+]+|[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?(:[0-9]+)?(/[a-zA-Z0-9]([-a-zA-Z0-9._]*[a-zA-Z0-9])?)*(:[a-zA-Z0-9_][-a-zA-Z0-9._]{0,127})?(@sha256:[a-f0-9]{64})?)$")
-                        message: must be an image such as registry.example/kubernetes:v1.34.4 (without https://), oci-archive:FILE
+                        message: must be an image such as registry.example/kubernetes:vX.Y.Z (without https://), oci-archive:FILE
                           or chart:URL/NAME:VERSION
                     recipe:
                       maximum: 999999
@@ -1822,7 +1822,7 @@ spec:
                 || ''master'' in h.roles)).size() * 2 < self.hosts.filter(h, (''control-plane'' in h.roles || ''master'' in
                 h.roles)).size()'
             - fieldPath: .images
-              message: needs at least one image, such as kubernetes:v1.34.4
+              message: needs at least one image, such as kubernetes:vX.Y.Z
               rule: (has(self.images) && self.images.size() > 0) || (has(self.adopt) && self.adopt)
             - fieldPath: .images
               message: 'uses a name twice: give each image its own name'
@@ -1955,6 +1955,12 @@ spec:
                 maxLength: 64
                 type: string
                 description: Kubernetes version of the cluster.
+              endOfLife:
+                format: date
+                maxLength: 10
+                type: string
+                description: Day from which the minor version of status.version gets no more fixes, such as 2027-10-28. Absent
+                  if SealCluster does not know it.
               endpoint:
                 maxLength: 256
                 type: string

@@ -6,7 +6,7 @@ metadata:
   name: ha
 spec:
   images:
-  - {name: kubernetes, ref: "kubernetes:v1.34.3"}
+  - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
   - {name: hello, ref: "10.66.0.1:5080/hello:v1"}
   ssh:

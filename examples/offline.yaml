@@ -5,7 +5,7 @@ metadata:
   name: offline
 spec:
   images:
-  - {name: kubernetes, ref: "oci-archive:kubernetes-v1.34.4.tar"}
+  - {name: kubernetes, ref: "oci-archive:kubernetes-v1.37.3.tar"}
   - {name: patch, ref: "oci-archive:sealos-patch.tar"}
   - {name: flannel, ref: "docker-archive:flannel.tar"}
   ssh:

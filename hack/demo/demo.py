@@ -117,11 +117,13 @@ def start_operator(management: plane.Plane, registry: Registry) -> None:
 
 
 def with_lab_addresses(example: dict[str, Any], lab: Lab, registry: Registry) -> dict[str, Any]:
-    """Returns the example with the addresses of this lab."""
+    """Returns the example with the addresses of this lab, and with its default Kubernetes, which it gets at the lowest cost."""
     for host in example["spec"]["hosts"]:
         host["address"] = lab.machines[host["name"]].address
     for image in example["spec"]["images"]:
-        if image["ref"] not in BUILT_IN:
+        if image["name"] == "kubernetes":
+            image["ref"] = f"kubernetes:{KUBERNETES}"
+        elif image["ref"] not in BUILT_IN:
             image["ref"] = registry.ref(image["ref"].partition("/")[2])
     return example
 

@@ -120,3 +120,10 @@
   annotations:
     summary: A certificate of SealCluster {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}
     description: A certificate on a host of this cluster expires within 7 days. After that, the API server on that host stops working.
+- alert: SealClusterEndOfLife
+  expr: sealcluster_kubernetes_end_of_life_timestamp_seconds - time() < 60 * 86400
+  for: 1h
+  labels: {severity: warning}
+  annotations:
+    summary: The Kubernetes version of SealCluster {{ $labels.namespace }}/{{ $labels.name }} is near or past its end of life
+    description: Its minor version gets no security fixes from the day in status.endOfLife on. The cluster keeps running.

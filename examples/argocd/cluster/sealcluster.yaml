@@ -10,7 +10,7 @@ metadata:
 spec:
   # spec.paused is left out on purpose: the actions pause and resume set it.
   images:
-  - {name: kubernetes, ref: "registry.example/kubernetes:v1.34.4"}
+  - {name: kubernetes, ref: "registry.example/kubernetes:v1.37.3"}
   - {name: calico, ref: "registry.example/calico:v3.30.1"}
   ssh:
     credentialsSecretRef: {name: hosts-ssh}

@@ -13,7 +13,7 @@ spec:
       restartPolicy: Never
       containers:
       - name: kubectl
-        image: registry.example/kubectl:v1.34.4
+        image: registry.example/kubectl:v1.37.3
         args: [--kubeconfig=/kubeconfig/value, wait, --for=condition=Ready, node, --all, --timeout=5m]
         volumeMounts:
         - {name: kubeconfig, mountPath: /kubeconfig, readOnly: true}

@@ -153,7 +153,7 @@ _TYPE_OF = {
 """Type that each bound applies to. The API server silently ignores bounds of other types."""
 
 _DROPPED = {"title"}
-_FORMATS = {"date-time", "int32", "int64"}
+_FORMATS = {"date", "date-time", "int32", "int64"}
 _EMPTY: tuple[object, ...] = ([], {})
 
 

@@ -28,7 +28,7 @@ ImageRef = Annotated[
     str,
     matching(
         IMAGE_REF_PATTERN,
-        "must be an image such as registry.example/kubernetes:v1.34.4 (without https://), oci-archive:FILE or chart:URL/NAME:VERSION",
+        "must be an image such as registry.example/kubernetes:vX.Y.Z (without https://), oci-archive:FILE or chart:URL/NAME:VERSION",
         min_length=1,
         max_length=1024,
     ),

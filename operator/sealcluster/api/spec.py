@@ -59,7 +59,7 @@ class SealClusterSpec(ApiModel):
         Rule(
             cel="(has(self.images) && self.images.size() > 0) || (has(self.adopt) && self.adopt)",
             holds=lambda spec: bool(spec.images or spec.adopt),
-            message="needs at least one image, such as kubernetes:v1.34.4",
+            message="needs at least one image, such as kubernetes:vX.Y.Z",
             field="images",
         ),
         Rule(

@@ -447,6 +447,9 @@ class SealClusterStatus(StatusModel):
     version: Annotated[str, StringConstraints(max_length=MAX_VERSION)] | None = None
     """Kubernetes version of the cluster."""
 
+    end_of_life: Annotated[str, StringConstraints(max_length=10), Field(json_schema_extra={"format": "date"})] | None = None
+    """Day from which the minor version of status.version gets no more fixes, such as 2027-10-28. Absent if SealCluster does not know it."""
+
     endpoint: Short | None = None
     """URL at which an API server of the cluster was seen to answer."""
 

@@ -272,7 +272,7 @@ async def _steps(service: ImageService, auth: PullAuth, root: str, oldest: str) 
     given = re.fullmatch(r"v?(1\.[0-9]{1,3})(\.[0-9]{1,3})?", oldest)
     wanted = VERSION.search(root.partition("@")[0].rpartition(":")[2])
     if given is None:
-        raise invalid_spec(f"reading --upgrade-from: {oldest!a} is not a version", "write it as v1.34.3")
+        raise invalid_spec(f"reading --upgrade-from: {oldest!a} is not a version", "write it as vX.Y.Z")
     if wanted is None or version_numbers(wanted[0]) < version_numbers(f"{given[1]}.0"):
         raise invalid_spec(f"reading --upgrade-from: the tag of {root} is no version after {oldest}", "name the new root file system first")
     minors = minors_between(f"{given[1]}.0", (), wanted[0])

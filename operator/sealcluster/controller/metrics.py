@@ -16,6 +16,7 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
 from sealcluster.engine import Report
+from sealcluster.rules.end_of_life import end_of_life
 from sealcluster.rules.etcd import health as etcd_health
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
@@ -125,6 +126,23 @@ class AddOnCollector(Collector):
         yield states
 
 
+class EndOfLifeCollector(Collector):
+    """A gauge for the Kubernetes version of each SealCluster. It is absent if the date is unknown."""
+
+    def __init__(self, reports: Callable[[], Sequence[Report]]) -> None:
+        self._reports = reports
+
+    def collect(self) -> Iterable[Metric]:
+        """Return the current values."""
+        ends = GaugeMetricFamily(
+            "sealcluster_kubernetes_end_of_life_timestamp_seconds", "When the running minor version of Kubernetes ends.", labels=OBJECT
+        )
+        for view in (report.view for report in self._reports()):
+            if end := end_of_life(view.running_version):
+                ends.add_metric((view.namespace, view.name), end.timestamp())
+        yield ends
+
+
 class TrafficCollector(Collector):
     """Counters of SSH connections and commands, across all clusters."""
 
@@ -172,6 +190,7 @@ class Metrics:
         self._registry.register(ReportCollector(reports))
         self._registry.register(EtcdCollector(reports))
         self._registry.register(AddOnCollector(reports))
+        self._registry.register(EndOfLifeCollector(reports))
         self._registry.register(TrafficCollector(traffic))
         self._registry.register(DurationCollector(durations))
 

@@ -76,7 +76,7 @@ def _check(info: ImageInfo) -> None:
     if label(info.labels, "version") not in _LAYOUTS:
         raise unsupported(f"label sealos.io.version must be one of {', '.join(_LAYOUTS)}", "rebuild the image with sealos 4 or later")
     if not _VERSION.fullmatch(info.version):
-        raise unsupported(f"label version must be a Kubernetes version such as v1.34.4, not {info.version[:40]!a}")
+        raise unsupported(f"label version must be a Kubernetes version such as vX.Y.Z, not {info.version[:40]!a}")
     for runtime, (pattern, _) in _UNSUPPORTED_RUNTIMES.items():
         runtime_paths = [info.env.get(key, "") for key in ("SEALOS_SYS_CRI_ENDPOINT", "criData", "criDockerdData")]
         if any(pattern.search(text) for text in runtime_paths):

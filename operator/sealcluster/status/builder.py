@@ -39,6 +39,7 @@ from sealcluster.phases import Phase
 from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
+from sealcluster.rules.end_of_life import end_of_life
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.clusterfile import clusterfile
 from sealcluster.status.compact import compact
@@ -75,6 +76,7 @@ def make_status(
         progress=_progress(report, under_way),
         initialized=view.initialized,
         version=_cut(view.running_version, MAX_VERSION),
+        end_of_life=_day(end_of_life(view.running_version)),
         endpoint=report.endpoint,
         nodes=_counts(report),
         hosts=_hosts(report),
@@ -99,6 +101,10 @@ def make_status(
 
 def _cut(text: str | None, limit: int) -> str | None:
     return shorten(text, limit) if text else None
+
+
+def _day(time: datetime | None) -> str | None:
+    return time.date().isoformat() if time else None
 
 
 def _clusterfile(report: Report) -> str | None:

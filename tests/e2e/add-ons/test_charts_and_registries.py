@@ -15,6 +15,7 @@ from http.server import BaseHTTPRequestHandler, SimpleHTTPRequestHandler, Thread
 import pytest
 
 from labkit.add_ons import apply, states
+from labkit.age import without_age
 from labkit.built_in import mirror_of
 from labkit.cleanliness import assert_clean, picture
 from labkit.cluster import Cluster
@@ -240,6 +241,6 @@ def test_workloads_pull_from_a_private_registry_and_a_mirror(one_host, tmp_path)
 def test_the_status_says_that_nothing_enforces_a_policy(one_host):
     here, _, _ = one_host
     policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "deny"}, "spec": {"podSelector": {}}}
-    assert "warnings" not in status(here)
+    assert without_age(status(here).get("warnings", ())) == ()
     apply(Cluster(here.kubeconfig()), json.dumps(policy))
-    assert "nothing enforces NetworkPolicies such as default/deny" in status(here)["warnings"][0]
+    assert "nothing enforces NetworkPolicies such as default/deny" in without_age(status(here)["warnings"])[0]

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from labkit.age import without_age
 from labkit.product import LAB_KUBEADM, journal, wait_for
 from sealab.versions import KUBERNETES, PREVIOUS
 
@@ -47,7 +48,7 @@ def plan(here):
 
 
 def warnings(here):
-    return "\n".join(here.get()["status"].get("warnings", ()))
+    return "\n".join(without_age(here.get()["status"].get("warnings", ())))
 
 
 def stateful_set(name, node, source=None, affinity=None):

@@ -707,6 +707,18 @@ spec:
       for: 10m
       labels:
         severity: critical
+    -
+      alert: SealClusterEndOfLife
+      annotations:
+        description: Its minor version gets no security fixes from the day in status.endOfLife
+          on. The cluster keeps running.
+        runbook_url: https://docs.example/runbooks#sealclusterendoflife
+        summary: The Kubernetes version of SealCluster {{ $labels.namespace }}/{{ $labels.name
+          }} is near or past its end of life
+      expr: sealcluster_kubernetes_end_of_life_timestamp_seconds - time() < 60 * 86400
+      for: 1h
+      labels:
+        severity: warning
   # Repeats the durations of renamed phases under their former names, for queries that still use those.
   - name: sealcluster-former-phase-names
     rules:

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
+from labkit.age import other_warnings
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, SUPPLIED_IMAGES_ANNOTATION
 from sealcluster.core.errors import TransientError
 from sealcluster.core.kept_images import supplied_text
 from sealcluster.engine import Engine
 from sealcluster.phases.keep_images import KeepImages
-from sealcluster.status.warnings import warnings
 from sim.add_ons.common import SOON, having, simulate_with
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, push, versions
@@ -101,7 +101,7 @@ def test_a_damaged_copy_is_passed_over_named_and_replaced(what):
         first.damage(digest)
         await cut_off(sim)
         report = await sim.apply(having(*ENTRIES, hosts=("m1", "m2", "m3")))
-        assert [text for text in warnings(report.view) if text.startswith("m1 has returned a damaged copy of") and what in text]
+        assert [text for text in other_warnings(report.view) if text.startswith("m1 has returned a damaged copy of") and what in text]
         assert first.damaged_parts | first.damaged_blobs == set()
         assert what == "blob" or digest in first.store
 
@@ -192,7 +192,7 @@ def test_a_cluster_of_the_last_release_gets_its_copy_on_request_or_with_a_change
         try:
             sim.start()
             report = await sim.until(scenarios.ready, 600)
-            assert any("the hosts keep no copy of the cluster images" in text for text in warnings(report.view))
+            assert any("the hosts keep no copy of the cluster images" in text for text in other_warnings(report.view))
             before = set(sim.model.ledger.starts)
             spec = sim.desired.spec
             if asked == "retry":
@@ -203,7 +203,7 @@ def test_a_cluster_of_the_last_release_gets_its_copy_on_request_or_with_a_change
             assert {key[1] for key in set(sim.model.ledger.starts) - before} == {"fence", "keep-images"}
             await cut_off(sim)
             report = await sim.until(scenarios.ready, 600)
-            assert (warnings(report.view), sim.images.requests, invariants.violations(sim)) == ((), 0, [])
+            assert (other_warnings(report.view), sim.images.requests, invariants.violations(sim)) == ((), 0, [])
         finally:
             await sim.end()
 

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
+from labkit.age import other_warnings
 from sealcluster.core.objects import ObjectId
 from sealcluster.engine.lost_claims import POLL_SECONDS
 from sealcluster.phases.steps.lost_host import LONGEST_WAIT
-from sealcluster.status.warnings import warnings
 from sim.scaling.test_scale_lost import gone
 from sim.simulate import cluster, simulate
 from simulator.model.lost_nodes import ATTACHMENT, add_attached_pod, held_by
@@ -72,15 +72,15 @@ def test_claims_are_listed_until_a_person_deletes_them():
         add_local_volume(api, "w1", "data-db-0", pod="db-0")
         add_local_volume(api, "w2", "data-db-1", pod="db-1")
         await lose(sim, "w1", cluster("m1", "w2"))
-        assert warnings(sim.last.view) == ("only w1, which is out of reach, can use the volume of the claim default/data-db-0",)
+        assert other_warnings(sim.last.view) == ("only w1, which is out of reach, can use the volume of the claim default/data-db-0",)
         await sim.apply(cluster("m1", "w2"), annotations=gone(sim, "w1"))
         await sim.assert_new_operator_is_idle()
-        assert warnings(sim.last.view) == (AFRESH,)
+        assert other_warnings(sim.last.view) == (AFRESH,)
 
         api.delete(ObjectId("v1", "PersistentVolumeClaim", "default", "data-db-0"))
         api.apply({**api.find(ObjectId("v1", "PersistentVolume", "", "pv-data-db-0")), "status": {"phase": "Released"}})
         await asyncio.sleep(3 * POLL_SECONDS)
-        assert warnings(sim.last.view) == ()
+        assert other_warnings(sim.last.view) == ()
         assert sim.management.history[-1].lost_claims == {}
 
     simulate(cluster("m1", "w1", "w2"), scenario)
@@ -100,7 +100,7 @@ def test_nobody_is_told_to_delete_the_claims_of_a_host_that_is_back():
         await asyncio.sleep(120)
         sim.start()
         report = await sim.apply(cluster("m1", "w1"))
-        assert (warnings(report.view), report.view.state.lost_claims) == ((), {})
+        assert (other_warnings(report.view), report.view.state.lost_claims) == ((), {})
         assert sim.kube.nodes["w1"].taints == ()
 
     simulate(cluster("m1", "w1"), scenario)

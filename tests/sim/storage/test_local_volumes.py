@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from labkit.age import other_warnings, without_age
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, ACKNOWLEDGE_LOST_ANNOTATION, Reason, SealClusterStatus
 from sealcluster.cli.output import plan_table
 from sealcluster.core.errors import TransientError
@@ -12,7 +13,6 @@ from sealcluster.core.objects import ObjectId
 from sealcluster.core.state import StateRecord
 from sealcluster.engine import Engine
 from sealcluster.status.builder import status_of
-from sealcluster.status.warnings import warnings
 from sim.simulate import cluster, rows, simulate
 from simulator import add_ons, specs
 from simulator.model.volumes import add_local_volume
@@ -52,7 +52,7 @@ def test_a_removal_waits_for_an_acknowledgement_that_names_the_host_and_counts_o
         assert STRANDED in await plan(sim, cluster("m1", "w2"))
         sim.submit(cluster("m1", "w2"), annotations={ACKNOWLEDGE_DATA_ANNOTATION: "w2,true"})
         await stalled(sim, Reason.DATA_NEEDS_ACKNOWLEDGEMENT)
-        assert status_of(sim.last, SealClusterStatus()).warnings == (STRANDED,)
+        assert without_age(status_of(sim.last, SealClusterStatus()).warnings) == (STRANDED,)
         await sim.apply(cluster(*HOSTS))
         assert sim.work() == {}, "putting it back costs nothing"
         await sim.apply(cluster("m1", "w2"), annotations=ACKNOWLEDGED)
@@ -96,7 +96,7 @@ def test_an_existing_cluster_gets_the_warning_only_unless_its_spec_asks(is_new, 
         sim.submit(cluster("m1", "w2", rollout={"localVolumes": policy}))
         sim.start()
         first = await sim.until(lambda report: report.plans["remove-hosts"].actions or report.problems)
-        assert warnings(first.view) == (STRANDED,)
+        assert other_warnings(first.view) == (STRANDED,)
         await (stalled(sim, Reason.DATA_NEEDS_ACKNOWLEDGEMENT) if waits else sim.settled())
 
     simulate(cluster(*HOSTS), scenario)
@@ -158,8 +158,8 @@ def test_pods_that_cannot_move_are_named_and_the_only_worker_is_not_said_to_be_d
         assert away in await plan(sim, cluster(*HOSTS, rollout=OS_UPDATES))
         sim.submit(cluster(*HOSTS, rollout=OS_UPDATES))
         report = await sim.until(lambda report: any(a.host == "w1" and a.type.name == "reboot" for a in report.running.values()))
-        assert warnings(report.view) == (away,)
-        assert warnings((await sim.settled()).view) == ()
+        assert other_warnings(report.view) == (away,)
+        assert other_warnings((await sim.settled()).view) == ()
 
         await sim.apply(cluster("m1", "w1"))
         sim.kube.blocked_evictions["w1"] = "pod default/db: its disruption budget allows none"

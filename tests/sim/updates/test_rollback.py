@@ -6,9 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
+from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, SealClusterStatus
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
+from sealcluster.core.upgrade_path import minor
+from sealcluster.rules.end_of_life import END_OF_LIFE
+from sealcluster.status.builder import status_of
 from sim.scaling.test_scale_crash import STRIDE, sides, without_traces
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, versions
@@ -41,6 +44,7 @@ async def nothing_is_left(sim, version=OLD):
     """The whole cluster runs this version, and a new operator finds nothing to do."""
     assert versions(sim) == dict.fromkeys(sim.nodes(), frozenset({version}))
     assert sim.last.view.state.version == version
+    assert status_of(sim.last, SealClusterStatus()).end_of_life == END_OF_LIFE[minor(version)]
     assert not any(node.unschedulable for node in sim.kube.nodes.values())
     sim.work()
     await sim.operators[-1].kill()

@@ -4,11 +4,11 @@ import asyncio
 
 import pytest
 
+from labkit.age import other_warnings
 from sealcluster.core.facts import DeprecatedApi
 from sealcluster.engine.deprecated_apis import ASK_AGAIN_SECONDS
-from sealcluster.status.warnings import warnings
 from sim.simulate import cluster, job_runs, simulate
-from sim.updates.common import Watch, images, versions
+from sim.updates.common import Watch, images, push, versions
 from simulator.model.programs import CRASHING_FLAG, DROPPED_FLAG, DROPPED_GATES
 
 OLD, NEW, FAR = "v1.34.4", "v1.35.2", "v1.36.1"
@@ -87,6 +87,23 @@ def test_a_stored_gate_counts_although_no_record_has_it():
     simulate(spec(OLD), scenario)
 
 
+def test_our_own_gate_for_nftables_has_a_remedy_that_lets_the_upgrade_go_on():
+    last_with_gate, first_without = "v1.37.3", "v1.38.0"
+    kind = "kind: KubeProxyConfiguration\n"
+
+    async def scenario(sim):
+        push(sim, last_with_gate, first_without)
+        await sim.settled()
+        stored = sim.kube.first_settings
+        sim.kube.settings = stored.replace(kind, f"{kind}featureGates: {{NFTablesProxyMode: true}}\n")  # as since its creation with v1.30
+        problem = await refusal(sim, spec(first_without))
+        assert problem.remedy.startswith("remove NFTablesProxyMode from featureGates in the ConfigMap kube-system/kube-proxy")
+        sim.kube.settings = ""
+        await sim.until(lambda r: r.ready and r.view.state.version == first_without)
+
+    simulate(spec(last_with_gate), scenario)
+
+
 def test_flags_of_the_kubelet_count_while_a_host_has_them():
     first = {"init": {"nodeRegistration": {"kubeletExtraArgs": {DROPPED_FLAG: "1"}}}}
 
@@ -105,8 +122,8 @@ def test_a_program_that_gives_no_verdict_is_a_warning():
     async def scenario(sim):
         await sim.settled()
         sim.submit(spec(NEW, {"cluster": {"scheduler": {"extraArgs": {CRASHING_FLAG: "1"}}}}))
-        report = await sim.until(lambda r: bool(warnings(r.view)))
-        assert warnings(report.view) == (
+        report = await sim.until(lambda r: bool(other_warnings(r.view)))
+        assert other_warnings(report.view) == (
             f"the flags and feature gates of kube-scheduler could not be checked against {NEW}: panic: runtime error",
         )
         await sim.settled()
@@ -146,22 +163,22 @@ def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
         sim.kube.deprecated_requests = dict.fromkeys((("m2", FLOW_SCHEMAS), ("m2", much_later)), sim.model.now())
         sim.kube.without_metrics = {"m3"}
         await asyncio.sleep(120)
-        assert warnings(sim.last.view) == (), "no upgrade lies ahead"
+        assert other_warnings(sim.last.view) == (), "no upgrade lies ahead"
 
         sim.submit(spec(FAR, hosts=hosts, rollout={"approval": "Manual"}))
-        used, silent = warnings((await sim.until(lambda r: bool(warnings(r.view)))).view)
+        used, silent = other_warnings((await sim.until(lambda r: bool(other_warnings(r.view)))).view)
         assert used.startswith("Kubernetes v1.35 removes flowschemas of flowcontrol.apiserver.k8s.io/v1beta3")
         assert silent.endswith("no metrics from the API server on m3")
 
         sim.kube.without_metrics = set()
         sim.kube.deprecated_requests["m1", later] = sim.model.now()
         await asyncio.sleep(ASK_AGAIN_SECONDS + 60)
-        both = warnings(sim.last.view)
+        both = other_warnings(sim.last.view)
         assert [text.split()[3] for text in both] == ["flowschemas", "volumeattributesclasses"]
 
         sim.submit(spec(FAR, hosts=hosts))
         report = await sim.until(lambda r: r.view.state.version == NEW and r.view.cluster.reachable)
-        assert warnings(report.view) == both, "the API servers have restarted and forgotten"
-        assert warnings((await sim.settled()).view) == ()
+        assert other_warnings(report.view) == both, "the API servers have restarted and forgotten"
+        assert other_warnings((await sim.settled()).view) == ()
 
     simulate(spec(OLD, hosts=hosts), scenario)

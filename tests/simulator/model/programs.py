@@ -16,6 +16,8 @@ from simulator.model.kube import ModelKube
 DROPPED_GATES = ("DroppedGate", "OtherDroppedGate")
 DROPPED_FLAG = "dropped-flag"
 DROPPED_IN = (1, 35)
+REMOVED_GATES = {"NFTablesProxyMode": (1, 38)}
+"""Real gates, with the first version that lacks each."""
 CRASHING_FLAG = "crashing-flag"
 """With this one, a program ends with an error that does not name it."""
 _STORED = {
@@ -31,7 +33,8 @@ def _errors(version: str, flags: dict[str, tuple[str, ...]]) -> Iterator[str]:
     if DROPPED_FLAG in flags:
         yield f"Error: unknown flag: --{DROPPED_FLAG}"
     gates = [gate.partition("=")[0] for value in flags.get("feature-gates", ()) for gate in value.split(",")]
-    yield from (f'E run.go:72] "command failed" err="unrecognized feature gate: {gate}"' for gate in gates if gate in DROPPED_GATES)
+    unknown = {*DROPPED_GATES, *(gate for gate, since in REMOVED_GATES.items() if version_numbers(version) >= since)}
+    yield from (f'E run.go:72] "command failed" err="unrecognized feature gate: {gate}"' for gate in gates if gate in unknown)
 
 
 def stored_config_map(kube: ModelKube, object_id: ObjectId) -> Object | None:

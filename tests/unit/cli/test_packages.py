@@ -2,6 +2,7 @@
 
 import pytest
 
+from labkit.age import without_age
 from sealcluster.cli.input import packages
 from sealcluster.cli.state.records import Records
 from simulator.model.images import CNI, ROOTFS
@@ -57,7 +58,7 @@ def test_a_warning_is_printed_once_for_all_its_hosts(cli):
         machine.hardware.modules_missing = frozenset({"vxlan"})
     done = cli.run(nodes="10.0.0.12")
     assert done.code == 0
-    assert [line for line in done.err.splitlines() if "warning:" in line] == [
+    assert [line for line in without_age(done.err.splitlines()) if "warning:" in line] == [
         "warning: default-m1, default-w1: kernel modules not found: vxlan"
     ]
-    assert "warning:" not in cli.run(nodes="10.0.0.12").err
+    assert "warning:" not in "".join(without_age(cli.run(nodes="10.0.0.12").err.splitlines()))

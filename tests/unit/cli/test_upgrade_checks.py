@@ -38,3 +38,14 @@ def test_plan_lists_removed_apis_and_refused_gates(cli, tmp_path):
     assert planned.code == errors.BLOCKED
     assert removed in planned.out
     assert refused in planned.out
+
+
+def test_run_plan_and_status_name_the_end_of_life_and_succeed(cli):
+    cli.machines("a")
+    warning = "warning: Kubernetes v1.34 reached its end of life on 2026-10-27"  # the model's clock is fixed
+    done = cli.run()
+    assert (done.code, done.err.count(warning)) == (0, 1)
+    for command in ("plan", "status"):
+        done = cli(command, "--exit-code")
+        assert (done.code, done.out.count(warning)) == (0, 1)
+    assert yaml.safe_load(cli("status", "-o", "json").out)["status"]["endOfLife"] == "2026-10-27"

@@ -64,6 +64,7 @@ def test_other_images_may_have_any_tag_and_later_releases_may_come(validate, ref
         ("cluster: {scheduler: {extraEnvs: [{name: A, value: 1}]}}", "cluster.scheduler.extraEnvs[0].value: must be a string"),
         ("init: {timeouts: {etcdAPICall: 2}}", "init.timeouts.etcdAPICall: must be a duration"),
         ("join: {nodeRegistration: {taints: [dedicated]}}", "join.nodeRegistration.taints[0]: must be a map"),
+        ("kubelet: {serverCertificateKeyAlgorithm: RSA-2048}", "kubelet.serverCertificateKeyAlgorithm: requires Kubernetes v1.38"),
         ("kubelet: {defaultPodSysctls: {}}", "kubelet.defaultPodSysctls: requires Kubernetes v1.37"),
     ],
 )

@@ -36,7 +36,8 @@ def report(**more: Any) -> Report:
     cluster = ClusterFacts(nodes={first: NodeFacts(first, "u", ready=True)})
     backups = BackupView("s3://backups/demo/c1", (Backup("5-7-v1.age", 5.0, 7, "v1", 1, 7e9), Backup("4-6-v1.age", 4.0, 6, "v1", 1, 6e9)))
     images = {"amd64": (ImageInfo("web:v1", "web", "sha256:0", "amd64", "application", labels={ADD_ON: "true"}),)}
-    view = ClusterView("demo", "ns", 1, spec, StateRecord("c1"), hosts, cluster=cluster, backups=backups, images=images)
+    state = StateRecord("c1", version="v1.37.3")
+    view = ClusterView("demo", "ns", 1, spec, state, hosts, cluster=cluster, backups=backups, images=images)
     plans = {"join-workers": PhasePlan(actions=(action("join-workers", "join", second), action("join-workers", "label", second)))}
     problems = (
         Problem(Reason.HOST_UNREACHABLE, "no answer"),

@@ -141,8 +141,7 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
         found += filter(None, (shown.note, "; ".join(filter(None, (shown.presence.message, shown.presence.remedy)))))
     if shown.busy:
         found.append(f"{shown.busy} is changing this cluster")
-    if status.certificates is not None:
-        found.append(f"certificates: the first expires on {status.certificates.soonest_expiry[:10]} ({status.certificates.host})")
+    found += _dates(status)
     found += [f"warning: {warning}" for warning in status.warnings or ()]
     if status.add_ons:
         found += ["", "add-ons", *columns([[each.name, each.state.value, each.message or ""] for each in status.add_ons], "  ")]
@@ -150,6 +149,16 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
     found += recipe_lines(status.newer_recipes or ())
     if status.last_failure is not None:
         found += ["", "last failure", *_failure(status.last_failure, shown.audience)]
+    return found
+
+
+def _dates(status: SealClusterStatus) -> list[str]:
+    """Returns a line for each day on which something runs out."""
+    found = []
+    if status.certificates is not None:
+        found.append(f"certificates: the first expires on {status.certificates.soonest_expiry[:10]} ({status.certificates.host})")
+    if status.end_of_life:
+        found.append(f"end of life of this Kubernetes: {status.end_of_life}")
     return found
 
 

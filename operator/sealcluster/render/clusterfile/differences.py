@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from sealcluster.render.clusterfile.kubeadm import Sections, Surroundings
-from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS, check_kube_proxy, check_kubelet
+from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS, NEWEST_KNOWN_MINOR, check_kube_proxy, check_kubelet
 from sealcluster.render.kubeadm.convert import read_documents
 from sealcluster.render.kubeadm.defaults import api_server_sans, cluster_defaults, registration_defaults
-from sealcluster.render.kubeadm.inputs import NEWEST_MINOR, OLDEST_MINOR, ClusterInputs, FieldError, KubeadmDocuments
+from sealcluster.render.kubeadm.inputs import OLDEST_MINOR, ClusterInputs, FieldError, KubeadmDocuments
 
 _SAN = re.compile(r"(\*\.)?[a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?")
 _EMPTY_MEANS_NONE = ("taints", "enforceNodeAllocatable")
@@ -19,7 +19,7 @@ _EMPTY_MEANS_NONE = ("taints", "enforceNodeAllocatable")
 
 def reduce_documents(sections: Sections, around: Surroundings, vip: str) -> None:
     """Change `sections.kubeadm`. Names for the API server's certificate move to `sections.certificates`."""
-    minor = max(int(around.version.split(".")[1]), OLDEST_MINOR) if around.version else NEWEST_MINOR
+    minor = max(int(around.version.split(".")[1]), OLDEST_MINOR) if around.version else NEWEST_KNOWN_MINOR
     typed = KubeadmDocuments.of(sections.kubeadm)
     read = read_documents(typed, around.source, minor)
     domain = sections.endpoint.get("domain", "apiserver.cluster.local")

@@ -1,4 +1,4 @@
-"""Fields of KubeletConfiguration and KubeProxyConfiguration from v1.23 to v1.37, with the types in which kubeadm decodes them.
+"""Fields of KubeletConfiguration and KubeProxyConfiguration from v1.23 to v1.38, with the types in which kubeadm decodes them.
 
 A dict is an object, a list of one type is a list, and `MapOf` is a map with free keys. `components` knows since when a field exists.
 """
@@ -53,7 +53,8 @@ KUBELET: Final[dict[str, Any]] = {
     **_COMMON,
     **_fields(
         Scalar.TEXT,
-        """address cgroupDriver cgroupRoot clusterDomain configMapAndSecretChangeDetectionStrategy containerLogMaxSize
+        """address cgroupDriver cgroupRoot clientCertificateKeyAlgorithm clusterDomain
+        configMapAndSecretChangeDetectionStrategy containerLogMaxSize serverCertificateKeyAlgorithm
         containerRuntimeEndpoint contentType cpuManagerPolicy hairpinMode imagePullCredentialsVerificationPolicy
         imageServiceEndpoint kubeReservedCgroup kubeletCgroups memoryManagerPolicy memoryReservationPolicy podCIDR
         podLogsDir providerID reservedSystemCPUs resolvConf staticPodPath staticPodURL systemCgroups systemReservedCgroup

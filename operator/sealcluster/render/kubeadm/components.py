@@ -30,7 +30,10 @@ _KUBELET_SINCE = {
     ),
     36: ("memoryReservationPolicy", "tlsCurvePreferences"),
     37: ("defaultPodSysctls",),
+    38: ("clientCertificateKeyAlgorithm", "serverCertificateKeyAlgorithm"),
 }
+NEWEST_KNOWN_MINOR = max(_KUBELET_SINCE)
+"""A minor that has every field that we know. It may be newer than the tested ones."""
 _KUBE_PROXY_SINCE = {28: ("logging",), 29: ("nftables",), 33: ("windowsRunAsService",)}
 _GATE_UNTIL = {"TTLAfterFinished": 23, "EphemeralContainers": 25}
 """Feature gates that sealos writes into its documents, with the last minor that supports them."""
@@ -38,6 +41,8 @@ _GATE_UNTIL = {"TTLAfterFinished": 23, "EphemeralContainers": 25}
 HOST_SETTINGS_SINCE = 30
 """First minor from which every kubeadm keeps a host's patches to that host. v1.27 to v1.29 may store them in the cluster, for all hosts."""
 
+NFTABLES_GATE = "NFTablesProxyMode"
+"""kube-proxy needs it for nftables before v1.31, and refuses it from v1.38 on."""
 _NFTABLES_SINCE = 29
 _NFTABLES_DEFAULT = 31
 _IPVS_DEPRECATED = 35
@@ -114,7 +119,7 @@ def enforced_kube_proxy(cluster: ClusterInputs) -> dict[str, Any]:
     _check_mode(cluster.proxy_mode, cluster.minor)
     enforced: dict[str, Any] = {"mode": cluster.proxy_mode}
     if cluster.proxy_mode == "nftables" and cluster.minor < _NFTABLES_DEFAULT:
-        enforced["featureGates"] = {"NFTablesProxyMode": True}
+        enforced["featureGates"] = {NFTABLES_GATE: True}
     return enforced
 
 

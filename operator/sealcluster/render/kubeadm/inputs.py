@@ -17,7 +17,7 @@ Document = Mapping[str, Any]
 
 OLDEST_MINOR = 23
 NEWEST_MINOR = 37
-"""Stands in for the minor of a cluster whose images are not resolved yet."""
+"""The newest tested minor. It also stands in for the minor of a cluster whose images are not resolved yet."""
 V1BETA4_MINOR = 31
 """First Kubernetes minor whose kubeadm supports kubeadm.k8s.io/v1beta4."""
 
@@ -49,7 +49,7 @@ def kubernetes_minor(version: str) -> int:
     """Return the minor of a version: 34 for ``v1.34.4``."""
     match = _VERSION.fullmatch(version)
     if not match:
-        raise FieldError("kubernetesVersion", f"{version!r} is not a Kubernetes version such as v1.34.4")
+        raise FieldError("kubernetesVersion", f"{version!r} is not a Kubernetes version such as vX.Y.Z")
     minor = int(match[1])
     if minor < OLDEST_MINOR:
         raise FieldError("kubernetesVersion", f"{version} is older than the oldest supported release, v1.{OLDEST_MINOR}")

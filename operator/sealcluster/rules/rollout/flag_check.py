@@ -18,6 +18,7 @@ from sealcluster.core.objects import field_at, printable
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import FlagCheck
 from sealcluster.core.view import ClusterView
+from sealcluster.render.kubeadm.components import NFTABLES_GATE
 from sealcluster.render.kubeadm.documents import init_documents
 from sealcluster.render.kubeadm.inputs import KubeadmDocuments
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
@@ -188,6 +189,9 @@ def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
     if not is_in_use:
         field = "spec.hosts[].kubelet" if setting.path == _HOST_GATES else "spec.kubeadm"
         return f"correct {setting.name} in {field}, or remove it"
+    is_our_own = (setting.program, setting.name) == ("kube-proxy", NFTABLES_GATE) and setting not in _running_settings(view)
+    if is_our_own:  # a cluster that began with nftables before v1.31 has got it from us, so no edit of the spec names it
+        return f"remove {setting.name} from featureGates in the ConfigMap kube-system/kube-proxy; nftables no longer needs it"
     go_back = f"set spec.images back to {view.state.version}"
     if setting.path.endswith(_ETCD_FLAGS):
         return f"{go_back}, because the settings of etcd cannot be changed"
