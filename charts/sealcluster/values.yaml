@@ -196,7 +196,7 @@ priorityClassName: ""
 # Node selector of the pod. The image is for amd64 and arm64.
 nodeSelector:
   kubernetes.io/os: linux
-# Tolerations of the pod.
+# Tolerations of the pod. Unless one of them covers that taint, the pod leaves an unreachable node after 30 s.
 tolerations: []
 # Affinity of the pod.
 affinity: {}

@@ -96,6 +96,18 @@ tolerations:
 {{- end }}
 {{- end }}
 
+{{- /* By default, a pod stays on a dead node for five minutes. A toleration of the user for that taint replaces ours. */}}
+{{- define "sealcluster.tolerations" -}}
+{{- $unreachable := "node.kubernetes.io/unreachable" }}
+{{- $ours := list (dict "key" $unreachable "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 30) }}
+{{- range .Values.tolerations }}
+{{- if and (has (.key | default "") (list "" $unreachable)) (has (.effect | default "") (list "" "NoExecute")) }}
+{{- $ours = list }}
+{{- end }}
+{{- end }}
+{{- toYaml (concat (.Values.tolerations | default list) $ours) }}
+{{- end }}
+
 {{- define "sealcluster.hasExtraCA" -}}
 {{- if or .Values.extraCA.pem .Values.extraCA.configMap.name .Values.extraCA.secret.name }}true{{ end }}
 {{- end }}

@@ -127,3 +127,8 @@ spec:
           items: [{key: all.pem, path: extra.pem}]
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 30

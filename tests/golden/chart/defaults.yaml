@@ -303,3 +303,8 @@ spec:
           sizeLimit: 32Mi
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 30

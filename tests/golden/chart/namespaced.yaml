@@ -317,6 +317,11 @@ spec:
           sizeLimit: 32Mi
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 30
 ---
 # Source: sealcluster/templates/monitors.yaml
 apiVersion: monitoring.coreos.com/v1

@@ -453,3 +453,20 @@ def test_monitors_keep_the_labels_of_the_objects() -> None:
     assert selector.items() <= service["metadata"]["labels"].items()
     pod = only(manifests, "Deployment")["spec"]["template"]["metadata"]["labels"]
     assert service["spec"]["selector"].items() <= pod.items()
+
+
+@pytest.mark.parametrize(
+    ("given", "seconds"),
+    [
+        ([], [30]),
+        ([{"key": "dedicated", "operator": "Exists"}], [None, 30]),
+        ([{"operator": "Exists", "effect": "NoSchedule"}], [None, 30]),
+        ([{"operator": "Exists"}], [None]),
+        ([{"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 600}], [600]),
+    ],
+)
+def test_the_pod_leaves_a_dead_node_soon_unless_the_user_says_when(given: list[dict[str, object]], seconds: list[int | None]) -> None:
+    (deployment,) = (
+        each for each in render("--set", IMAGE, "--set-json", f"tolerations={json.dumps(given)}") if each["kind"] == "Deployment"
+    )
+    assert [each.get("tolerationSeconds") for each in deployment["spec"]["template"]["spec"]["tolerations"]] == seconds
