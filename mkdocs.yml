@@ -49,6 +49,7 @@ nav:
   - Changes of add-ons: add-on-changes.md
   - Storage: storage.md
   - Ingress and load balancers: ingress.md
+  - Certificates from cert-manager: cert-manager.md
   - Private registries: registries.md
   - Logins for people: logins.md
 - Operate:

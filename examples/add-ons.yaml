@@ -7,7 +7,7 @@ spec:
   images:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
-  - {name: kube-network-policies, ref: "kube-network-policies:v1.1.1"}
+  - {name: kube-network-policies, ref: "kube-network-policies:v1.1.3"}
   - {name: metrics-server, ref: "metrics-server:v0.8.1"}
   - name: local-path
     ref: local-path:v0.0.37
@@ -18,7 +18,7 @@ spec:
     values:
       addresses: [192.0.2.240-192.0.2.250]
   - name: traefik
-    ref: traefik:v3.7.13
+    ref: traefik:v3.7.23
     values:
       address: 192.0.2.240
   - name: shop

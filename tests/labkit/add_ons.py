@@ -10,11 +10,11 @@ from labkit.product import wait_for
 from sealab.machines import Machine
 
 STANDARD = {
-    "kube-network-policies": "kube-network-policies:v1.1.1",
+    "kube-network-policies": "kube-network-policies:v1.1.3",
     "local-path": "local-path:v0.0.37",
     "metrics-server": "metrics-server:v0.8.1",
 }
-ALL = {**STANDARD, "metallb": "metallb:v0.16.2", "traefik": "traefik:v3.7.13"}
+ALL = {**STANDARD, "metallb": "metallb:v0.16.2", "traefik": "traefik:v3.7.23"}
 """References of the built-in add-ons, by name."""
 
 

@@ -16,6 +16,7 @@ RULES = CRD["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
 OTHERS = {
     "argoproj.io/v1alpha1": {"Application", "ApplicationSet", "AppProject"},
     "batch/v1": {"Job", "CronJob"},
+    "cert-manager.io/v1": {"ClusterIssuer"},
     "kustomize.toolkit.fluxcd.io/v1": {"Kustomization"},
     "source.toolkit.fluxcd.io/v1": {"GitRepository"},
     "v1": {"Secret", "ConfigMap", "Namespace", "ServiceAccount", "PersistentVolumeClaim"},

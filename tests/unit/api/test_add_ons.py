@@ -36,6 +36,14 @@ def ranges(*texts):
         ({"ref": TRAEFIK, "values": {"replicas": -1}}, "values.replicas", "at least 0"),
         ({"ref": TRAEFIK, "values": {"hostPorts": "maybe"}}, "values.hostPorts", "true or false"),
         ({"ref": TRAEFIK, "values": {"address": "10.0.2.300"}}, "values.address", "must be an address"),
+        *(
+            ({"ref": TRAEFIK, "values": {"defaultCertificate": text}}, "values.defaultCertificate", "the name of a Secret")
+            for text in ("traefik/tls", "TLS", "tls\n", "a" * 254)
+        ),
+        *(
+            ({"ref": TRAEFIK, "values": {"publishedAddress": text}}, "values.publishedAddress", "one IP address, or a DNS name")
+            for text in ("10.0.2.300", "10.0.2.1,10.0.2.2", " 10.0.2.1", "fe80::1%eth0", "https://a.example", "a.example:443", "A.example")
+        ),
         ({"ref": LOCAL_PATH, "values": {"path": "volumes"}}, "values.path", "a directory below /"),
         ({"ref": LOCAL_PATH, "values": {"path": "//"}}, "values.path", "a directory below /"),
         ({"ref": METALLB}, "values.addresses", "needs a range"),
@@ -76,6 +84,8 @@ def test_a_bad_entry_gets_one_error(entry, field, message):
         {"ref": METALLB, "mode": "Remove"},
         {"ref": TRAEFIK, "values": {"replicas": None, "address": ""}, "mode": "InstallOnce"},
         {"ref": TRAEFIK, "values": {"address": "10.0.2.241,fd00::11"}},
+        {"ref": TRAEFIK, "values": {"defaultCertificate": "star.example-tls", "redirectToHTTPS": True}},
+        *({"ref": TRAEFIK, "values": {"publishedAddress": text}} for text in ("192.0.2.7", "fd00::11", "lb-1.example")),
         {"ref": CHART, "values": {"any": {"thing": [1]}}, "chart": {"namespace": "web", "excludeImages": ["*"]}},
         {"ref": "registry.example/traefik:v1", "values": {"replica": 3}},
     ],

@@ -11,7 +11,7 @@ from sealcluster.core.builtin import DEFAULT_NETWORK
 from sealcluster.core.errors import TerminalError
 
 ROOT, CHART = "kubernetes:v1.37.3", "chart:https://charts.example/web:1.2.3"
-POLICIES, LOCAL_PATH, METRICS = "kube-network-policies:v1.1.1", "local-path:v0.0.37", "metrics-server:v0.8.1"
+POLICIES, LOCAL_PATH, METRICS = "kube-network-policies:v1.1.3", "local-path:v0.0.37", "metrics-server:v0.8.1"
 RANGE = "metallb.addresses=10.0.0.240-10.0.0.250"
 
 
@@ -31,7 +31,7 @@ def values(document, name):
     ("asked", "added"),
     [
         (["standard"], [POLICIES, LOCAL_PATH, METRICS]),
-        (["Traefik, local-path", "standard"], ["traefik:v3.7.13", LOCAL_PATH, POLICIES, METRICS]),
+        (["Traefik, local-path", "standard"], ["traefik:v3.7.23", LOCAL_PATH, POLICIES, METRICS]),
         (["local-path,"], [LOCAL_PATH]),
     ],
 )

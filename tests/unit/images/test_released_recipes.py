@@ -14,11 +14,11 @@ from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.conftest import ANONYMOUS
 from unit.images.test_built_in import opened
-from unit.images.upstream import ADD_ON_CONTAINERS, Upstream
+from unit.images.upstream import ADD_ON_CONTAINERS, EARLIER_ADD_ON_CONTAINERS, Upstream
 
 RELEASED = Path(__file__).parents[2] / "golden/recipes.json"
-SAMPLES = {ref.partition(":")[0]: ref for ref in ("kubernetes:v1.34.3", "flannel:v0.28.11", *ADD_ON_CONTAINERS)}
-"""A version of each built-in image that the fixture `upstream` has."""
+SAMPLES = {ref.partition(":")[0]: ref for ref in ("kubernetes:v1.34.3", "flannel:v0.28.11", *ADD_ON_CONTAINERS, *EARLIER_ADD_ON_CONTAINERS)}
+"""A version of each built-in image that the fixture `upstream` has, and that all its recipes build."""
 JOINT = {f"{name}/r{revision}" for name in ("kubernetes", "flannel") for revision in (1, 2)}
 """Released together: the entries `r1` and `r2` have one fingerprint, and the digests of both images."""
 

@@ -41,12 +41,17 @@ var (
 CILIUM_CHART = "quay.io/cilium/charts/cilium"
 ADD_ON_CONTAINERS = {
     "cilium:v1.20.5": ["quay.io/cilium/cilium:v1.20.5", "quay.io/cilium/operator-generic:v1.20.5"],
-    "kube-network-policies:v1.1.1": ["registry.k8s.io/networking/kube-network-policies:v1.1.1"],
+    "kube-network-policies:v1.1.3": ["registry.k8s.io/networking/kube-network-policies:v1.1.3"],
     "local-path:v0.0.37": ["docker.io/library/busybox:1.37.0", "docker.io/rancher/local-path-provisioner:v0.0.37"],
     "metallb:v0.16.2": ["quay.io/metallb/controller:v0.16.2", "quay.io/metallb/speaker:v0.16.2"],
     "metrics-server:v0.8.1": ["registry.k8s.io/metrics-server/metrics-server:v0.8.1"],
+    "traefik:v3.7.23": ["docker.io/library/traefik:v3.7.23"],
+}
+EARLIER_ADD_ON_CONTAINERS = {
+    "kube-network-policies:v1.1.1": ["registry.k8s.io/networking/kube-network-policies:v1.1.1"],
     "traefik:v3.7.13": ["docker.io/library/traefik:v3.7.13"],
 }
+"""The versions that the first recipes have, where those are not the newest."""
 METALLB_MANIFEST = "raw.githubusercontent.com/metallb/metallb/v0.16.2/config/manifests/metallb-native.yaml"
 _METALLB_WORKLOAD = """apiVersion: apps/v1
 kind: {kind}
@@ -64,7 +69,9 @@ _GATEWAY_KINDS = (
     "backendtlspolicies gatewayclasses gateways grpcroutes httproutes listenersets referencegrants tcproutes tlsroutes udproutes"
 )
 _GATEWAY_API = "raw.githubusercontent.com/kubernetes-sigs/gateway-api/v1.6.1/config/crd/standard/gateway.networking.k8s.io"
-_TRAEFIK = "raw.githubusercontent.com/traefik/traefik/v3.7.13/docs/content/reference/dynamic-configuration"
+TRAEFIK_DEFINITIONS = (
+    "raw.githubusercontent.com/traefik/traefik/{}/docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"
+)
 DOCUMENTS = {
     METALLB_MANIFEST: "---\n".join(
         [
@@ -74,9 +81,10 @@ DOCUMENTS = {
         ]
     ),
     **{f"{_GATEWAY_API}_{kind}.yaml": _DEFINITION.format("gateway.networking.k8s.io", kind) for kind in _GATEWAY_KINDS.split()},
-    f"{_TRAEFIK}/kubernetes-crd-definition-v1.yml": _DEFINITION.format("traefik.io", "middlewares"),
+    TRAEFIK_DEFINITIONS.format("v3.7.23"): _DEFINITION.format("traefik.io", "middlewares"),
 }
 """Stand-ins for the manifests that recipes take from upstream. The digests of released recipes depend on them."""
+_WITH_EARLIER_DOCUMENTS = {**DOCUMENTS, TRAEFIK_DEFINITIONS.format("v3.7.13"): _DEFINITION.format("traefik.io", "middlewares")}
 PYTHON = "docker.io/library/python:3.11.17-slim-bookworm"
 WHEELS = {
     "any": ("files.pythonhosted.org/packages/pure-1-py3-none-any.whl", ["pure/", "pure/__init__.py", "pure/tests/a.py", "pure/a.pyi"]),
@@ -159,15 +167,18 @@ class Upstream(Registry):
 
     def add_add_ons(self, monkeypatch: pytest.MonkeyPatch) -> None:
         """Publishes what the built-in add-ons need, and makes the recipes pin the stand-ins in place of upstream's manifests."""
-        for references in ADD_ON_CONTAINERS.values():
+        for references in (ADD_ON_CONTAINERS | EARLIER_ADD_ON_CONTAINERS).values():
             for ref in references:
                 self.add_container(ref)
-        self.files |= {address: text.encode() for address, text in DOCUMENTS.items()}
+        self.files |= {address: text.encode() for address, text in _WITH_EARLIER_DOCUMENTS.items()}
         self.add_oci_chart(CILIUM_CHART, "1.20.5", b"the chart")
         pinned = Recipe.documents
 
-        def stand_ins(recipe: Recipe) -> tuple[Document, ...]:
-            return tuple(replace(document, sha256=sha(DOCUMENTS[document.url].encode())) for document in pinned(recipe))
+        def stand_ins(recipe: Recipe, ref: str) -> tuple[Document, ...]:
+            documents = pinned(recipe, ref)
+            return tuple(
+                replace(each, sha256=sha(_WITH_EARLIER_DOCUMENTS[each.url].encode())) if each.sha256 else each for each in documents
+            )
 
         monkeypatch.setattr(Recipe, "documents", stand_ins)
 

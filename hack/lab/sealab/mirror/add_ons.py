@@ -4,8 +4,9 @@ Nothing here is derived from SealCluster's recipes: a wrong address or checksum 
 """
 
 import json
+import shutil
 import subprocess
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from sealab.containers import Packer
@@ -36,8 +37,16 @@ def _busybox(packer: Packer) -> Image:
     return packer.pack(Settings(env=_ENV), [program, *links])
 
 
+def _publish_as(folder: Path, repository: str, tags: Sequence[str], make: Callable[[Packer], Image]) -> None:
+    """Publishes one image under several tags. Earlier releases of SealCluster ask for the earlier ones."""
+    first, *others = tags
+    publish(folder, repository, first, make, ())
+    for tag in others:
+        shutil.copy(folder / "tags" / repository / first, folder / "tags" / repository / tag)
+
+
 def _network_policies(folder: Path) -> None:
-    publish(folder, "registry.k8s.io/networking/kube-network-policies", "v1.1.1", _program("bin/netpol"), ())
+    _publish_as(folder, "registry.k8s.io/networking/kube-network-policies", ("v1.1.1", "v1.1.3"), _program("bin/netpol"))
 
 
 def _metrics_server(folder: Path) -> None:
@@ -57,10 +66,13 @@ def _metallb(folder: Path) -> None:
 
 def _traefik(folder: Path) -> None:
     # The build from conda-forge needs the loader.
-    publish(folder, "docker.io/library/traefik", "v3.7.13", _program("usr/local/bin/traefik", with_libc=True), ())
+    _publish_as(folder, "docker.io/library/traefik", ("v3.7.13", "v3.7.23"), _program("usr/local/bin/traefik", with_libc=True))
     _copy_sources(folder, "kubernetes-sigs/gateway-api", "sigs.k8s.io/gateway-api", "v1.6.1", "config/crd/standard/*.yaml")
     definitions = "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"
     _copy_sources(folder, "traefik/traefik", "github.com/traefik/traefik/v3", "v3.7.13", definitions)
+    # The Go module proxy does not serve the later release.
+    sources = folder / "files/raw.githubusercontent.com/traefik/traefik"
+    shutil.copytree(sources / "v3.7.13", sources / "v3.7.23")
 
 
 def _copy_sources(folder: Path, repository: str, module: str, version: str, pattern: str) -> None:

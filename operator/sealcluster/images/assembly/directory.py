@@ -170,7 +170,8 @@ def _template_data(paths: Mapping[str, Path], env: Mapping[str, str]) -> dict[st
     file = paths.get("values.yaml")
     defaults = next(iter(documents_of(_text(file), str(file))), None) if file is not None else None
     values = defaults if isinstance(defaults, dict) else {}
-    return {**variables, "Env": variables, "Values": {**variables, **values}, "Cluster": {"hasLoadBalancers": False}}
+    facts = {"hasLoadBalancers": False, "hasSeveralHosts": False, "firstAddress": ""}
+    return {**variables, "Env": variables, "Values": {**variables, **values}, "Cluster": facts}
 
 
 def _rendered(file: Path, data: Mapping[str, object]) -> str:

@@ -23,15 +23,18 @@ from sealcluster.images.builtin import releases
 from sealcluster.images.builtin.kubeadm import constants_address, kubeadm_images
 from sealcluster.images.builtin.recipe import Document, Download, Recipe, load_recipe
 from sealcluster.images.digest import hex_of
-from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageNotFound
+from sealcluster.images.errors import ArchMismatch, DigestMismatch, ImageCorrupt, ImageNotFound
 from sealcluster.images.layers.decompress import Span
 from sealcluster.images.operator.build import build_operator
 from sealcluster.images.operator.package import read_package
 from sealcluster.images.store import records
+from sealcluster.readers import yaml_reader
 
 log = logging.getLogger(__name__)
 
 _CHANGED = "put the original file into a mirror; or ask for another version or recipe in spec.images, which updates the hosts"
+_MAX_MANIFEST = 32 << 20
+"""Expanded size of a manifest of upstream."""
 
 
 async def built_in_image(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin, *, again: bool = False) -> ImageInfo:
@@ -72,14 +75,24 @@ async def remember(build: BuildContext, ref: str, arch: str, digest: str, origin
 
 
 async def read_document(build: BuildContext, document: Document) -> bytes:
-    """Download a manifest of upstream, and verify it."""
+    """Download a manifest of upstream, and verify it. One that the recipe does not pin must at least consist of objects."""
     data = await build.sources.read(document.url)
-    if hashlib.sha256(data).hexdigest() != document.sha256:
-        raise DigestMismatch(
-            f"pulling {document.url}: it differs from the file that the recipe names (sha256:{document.sha256})",
-            remedy="check that no mirror or proxy has changed it, or answers with a page of its own",
-        )
+    remedy = "check that no mirror or proxy has changed it, or answers with a page of its own"
+    if document.sha256 not in ("", hashlib.sha256(data).hexdigest()):
+        message = f"pulling {document.url}: it differs from the file that the recipe names (sha256:{document.sha256})"
+        raise DigestMismatch(message, remedy=remedy)
+    if not document.sha256 and not await build.run(_is_manifest, data):
+        raise ImageCorrupt(f"pulling {document.url}: it is not a manifest of Kubernetes objects", remedy=remedy)
     return data
+
+
+def _is_manifest(data: bytes) -> bool:
+    try:
+        loaded = yaml_reader.load_manifests(data.decode(errors="replace"), _MAX_MANIFEST)
+    except yaml_reader.UNREADABLE:
+        return False
+    objects = [each for each in loaded if each is not None]
+    return bool(objects) and all(isinstance(each, dict) and "kind" in each for each in objects)
 
 
 def _key(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> str:
@@ -113,7 +126,7 @@ class _Build:
         try:
             digests = await in_order(self._digest(download) for download in self._downloads)
             containers = await self._containers()
-            await in_order(self._add_document(document) for document in self._recipe.documents())
+            await in_order(self._add_document(document) for document in self._recipe.documents(self._ref))
             if chart := self._recipe.chart(self._ref):
                 await self._add_chart(chart)
         except ImageNotFound as error:
@@ -166,15 +179,20 @@ class _Build:
         """Upstream publishes no checksum of a source file. It only selects tags, and the image records its digest."""
         address = constants_address(self._release)
         data = await self._build.sources.read(address)
-        digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
-        if self._pins.get(address, digest) != digest:
-            raise DigestMismatch(f"pulling {address}: it differs from the file that this cluster was built with", remedy=_CHANGED)
-        self._inputs.append(Input("kubeadm's list of images", self._release, address, digest))
+        self._record("kubeadm's list of images", address, data)
         return data.decode(errors="replace")
 
     async def _add_document(self, document: Document) -> None:
-        self._documents[document.path] = await read_document(self._build, document)
-        self._inputs.append(Input(document.url.rpartition("/")[2], self._release, document.url, f"sha256:{document.sha256}"))
+        data = await read_document(self._build, document)
+        self._record(document.url.rpartition("/")[2], document.url, data)
+        self._documents[document.path] = data
+
+    def _record(self, name: str, address: str, data: bytes) -> None:
+        """List a downloaded file among the inputs. Raises DigestMismatch if the cluster has recorded another content."""
+        digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
+        if self._pins.get(address, digest) != digest:
+            raise DigestMismatch(f"pulling {address}: it differs from the file that this cluster was built with", remedy=_CHANGED)
+        self._inputs.append(Input(name, self._release, address, digest))
 
     async def _add_chart(self, chart: str) -> None:
         """Download the chart by its tag, like a container image, and record its digest."""

@@ -42,7 +42,7 @@ async def check_sources(build: BuildContext, revision: int, refs: Sequence[str],
             release = recipe.release(ref)
             findings.append(await _finding(constants_address(release), _add_kubeadm_images(build, release, containers)))
         files = [_finding(download.url, _file(build, download)) for arch in architectures for download in recipe.downloads(ref, arch)]
-        files += [_finding(document.url, read_document(build, document)) for document in recipe.documents()]
+        files += [_finding(document.url, read_document(build, document)) for document in recipe.documents(ref)]
         if chart := recipe.chart(ref):
             files.append(_finding(chart, download_chart(build, chart)))
         if recipe.name == OPERATOR:

@@ -42,10 +42,11 @@ class Download:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A manifest of upstream, which has no checksum there. The recipe pins its content."""
+    """A manifest of upstream, which has no checksum there."""
 
     url: str
     sha256: str
+    """The content that the recipe pins. Empty for the file of a release of which it knows none."""
     path: str
     """Its path in the image."""
 
@@ -74,14 +75,32 @@ class Recipe:
                 f"building {ref}: this SealCluster has version {own_version()}, and assembles the operator only from its own package",
                 remedy=f"use {name}:v{own_version()}; or run SealCluster {found[1]}, or name a bundle that it has written as mirror",
             )
-        releases = self.sources.get("releases")
-        if releases is not None and found[1] not in releases:
-            known = " or ".join(f"{name}:v{release}" for release in releases)
-            raise UnsupportedImage(f"building {ref}: this version is not built in", remedy=f"use {known}")
+        if not self.accepts(found[1]):
+            raise UnsupportedImage(f"building {ref}: this version is not built in", remedy=self._remedy_for_unknown(found[1]))
         oldest = self.sources.get("oldest", found[1])
         if version_numbers(found[1]) < version_numbers(oldest):
             raise UnsupportedImage(f"building {ref}: the oldest built-in version is v{oldest}", remedy="use a newer version")
         return found[1]
+
+    def accepts(self, release: str) -> bool:
+        """Return False if the recipe lists its releases, and this version (without `v`) is neither one nor a later patch of one."""
+        return "releases" not in self.sources or bool(self._listed_release(release))
+
+    def _listed_release(self, release: str) -> str:
+        """Return the listed release that stands for a version: itself, or the nearest earlier patch. Empty if there is none."""
+        listed: Mapping[str, str] = self.sources.get("releases", {})
+        if not self.sources.get("laterPatches"):
+            return release if release in listed else ""
+        wanted = version_numbers(release)
+        earlier = [each for each in listed if wanted[:2] <= version_numbers(each) <= wanted]
+        return max(earlier, key=version_numbers, default="")
+
+    def _remedy_for_unknown(self, release: str) -> str:
+        newest = load_recipe(0, self.name)
+        if newest.accepts(release):
+            return f"recipe {self.revision} is too old for it: use recipe {newest.revision}"
+        known = " or ".join(f"{self.name}:v{each}" for each in self.sources["releases"])
+        return f"use {known}, or a later patch of the same minor version" if self.sources.get("laterPatches") else f"use {known}"
 
     def downloads(self, ref: str, arch: str) -> tuple[Download, ...]:
         """Return the files that the image needs."""
@@ -92,9 +111,10 @@ class Recipe:
                 chosen[entry["name"]] = _download(entry, release, arch)
         return tuple(chosen.values())
 
-    def documents(self) -> tuple[Document, ...]:
+    def documents(self, ref: str) -> tuple[Document, ...]:
         """Return the manifests that the image takes from upstream."""
-        return tuple(Document(**entry) for entry in self.sources.get("documents", ()))
+        release = self.release(ref)
+        return tuple(_document(entry, release) for entry in self.sources.get("documents", ()))
 
     def chart(self, ref: str) -> str:
         """Return the reference of the Helm chart that the image takes from upstream; empty if it takes none."""
@@ -102,7 +122,7 @@ class Recipe:
 
     def supported_kubernetes(self, ref: str) -> str:
         """Return the constraint on the version of Kubernetes for an add-on; empty for other images."""
-        return str(self.sources.get("releases", {}).get(self.release(ref), ""))
+        return str(self.sources.get("releases", {}).get(self._listed_release(self.release(ref)), ""))
 
     def containers(self, ref: str) -> dict[str, str]:
         """Return the references of the container images that the recipe names, by a key."""
@@ -181,6 +201,11 @@ def _download(entry: Mapping[str, Any], release: str, arch: str) -> Download:
     members = entry.get("members") or {"": entry["path"]}
     checksum = f"{url.rpartition('/')[0]}/{filled(entry['checksum'])}"
     return Download(entry["name"], version, url, checksum, {filled(member): path for member, path in members.items()})
+
+
+def _document(entry: Mapping[str, Any], release: str) -> Document:
+    sha256 = entry["sha256"] if "sha256" in entry else entry["sha256OfRelease"].get(release, "")
+    return Document(entry["url"].format(release=release), sha256, entry["path"])
 
 
 def _files(folder: Path) -> dict[str, Path]:

@@ -48,7 +48,7 @@ async def earlier_patches(sources: Sources, recipe: Recipe, ref: str) -> dict[st
 async def refuse_unknown(build: BuildContext, recipe: Recipe, ref: str, arch: str, error: ImageNotFound) -> None:
     """Raise an error with the nearest releases if the cause of `error` is that there is no such release."""
     name, _, version = ref.partition(":")
-    if "releases" in recipe.sources:  # they are known to exist, so only the mirror lacks it
+    if recipe.release(ref) in recipe.sources.get("releases", ()):  # it is known to exist, so only the mirror lacks it
         return
     if name == KUBERNETES:
         if await _exists(build.sources, recipe.downloads(ref, arch)[0].checksum):
@@ -60,9 +60,10 @@ async def refuse_unknown(build: BuildContext, recipe: Recipe, ref: str, arch: st
     else:
         main = container_reference(next(iter(recipe.containers(ref).values())))
         try:
-            known = _neighbours(version, await build.sources.tags(main, build.auth))
+            tags = await build.sources.tags(main, build.auth)
         except ImageNotFound:
             return
+        known = [tag for tag in _neighbours(version, tags) if recipe.accepts(tag.removeprefix("v"))]
     nearest = [other for other in dict.fromkeys(known) if other]
     if nearest and version not in nearest:
         raise ImageNotFound(

@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from sealcluster.api import ApplicationMode, ClusterImage
-from sealcluster.api.built_in import add_on_name, add_on_sources
+from sealcluster.api.built_in import ADD_ONS, RECIPES, add_on_name, add_on_sources, revisions_in
 from sealcluster.api.conditions import Reason
 from sealcluster.api.demands import demands_of
 from sealcluster.api.validation.add_ons import value_errors
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
+from sealcluster.core.builtin import recipe_of
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.objects import field_at
@@ -19,7 +20,7 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.render.gotemplate.semver import satisfies
 from sealcluster.render.gotemplate.values import ValueProblem
-from sealcluster.rules.add_ons.inputs import effective_values, given_values, wanted_add_on
+from sealcluster.rules.add_ons.inputs import effective_values, given_values, image_defaults, wanted_add_on
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 
 
@@ -42,6 +43,7 @@ def check_application(view: ClusterView, image: ImageInfo) -> None:
     if built_in_name:
         for error in value_errors(view.spec, built_in_name, given_values(view, entry), f"{path}.values"):
             raise invalid_spec(str(error), "correct the add-on's values")
+        _check_recipe_has_values(view, entry, image, path)
         _check_cluster_settings(view, entry, image)
     wanted_add_on(view, image.name)  # it raises if the values or templates cannot be read
 
@@ -140,6 +142,19 @@ def _check_single_network(view: ClusterView, image: ImageInfo) -> None:
             f"spec.images has two pod networks, {first} and {image.name}",
             f"remove one of them from spec.images; if {image.name} only adds to {first}, set podNetwork: false for it",
         )
+
+
+def _check_recipe_has_values(view: ClusterView, entry: ClusterImage, image: ImageInfo, path: str) -> None:
+    """Refuse a value that only a newer recipe knows. The recipe that the cluster keeps would ignore it."""
+    name = add_on_name(entry.ref)
+    if name not in ADD_ONS or not recipe_of(image):
+        return
+    known = image_defaults(image)
+    for key, value in given_values(view, entry).items():
+        if value is not None and key not in known:
+            newest = revisions_in(RECIPES / name)[-1]
+            message = f"{path}.values.{key}: the cluster has recipe {recipe_of(image)} of {name}, which lacks this value"
+            raise invalid_spec(message, f"set {path}.recipe to {newest}")
 
 
 def _check_cluster_settings(view: ClusterView, entry: ClusterImage, image: ImageInfo) -> None:

@@ -101,9 +101,13 @@ def given_values(view: ObservedCluster, entry: ClusterImage) -> dict[str, Any]:
 
 def effective_values(view: ObservedCluster, entry: ClusterImage, image: ImageInfo) -> dict[str, Any]:
     """Return the defaults in the image's values.yaml, overridden by the values of the entry."""
-    defaults = _read_values(image.small_files.get("values.yaml", ""), f"values.yaml of image {image.name}")
     given = {key: value for key, value in given_values(view, entry).items() if value is not None}
-    return dict(merged(defaults, given))
+    return dict(merged(image_defaults(image), given))
+
+
+def image_defaults(image: ImageInfo) -> dict[str, Any]:
+    """Return the values in the image's values.yaml."""
+    return _read_values(image.small_files.get("values.yaml", ""), f"values.yaml of image {image.name}")
 
 
 def chart_values(add_on: AddOn, chart: Chart) -> dict[str, Any]:
@@ -148,7 +152,12 @@ def _cluster_data(view: ClusterView) -> dict[str, object]:
     # Deleting an entry removes nothing. A plan runs before the record has accepted its spec.
     records = with_abandoned_add_ons(view.state, view.spec).guests
     names |= {add_on_name(record.abandoned) for name, record in records.items() if view.spec.image(name) is None}
-    return {"hasLoadBalancers": "metallb" in names}
+    return {
+        "hasLoadBalancers": "metallb" in names,
+        "hasSeveralHosts": len(view.spec.hosts) > 1,
+        # It does not depend on any host's health, because another address restarts the pods that name it.
+        "firstAddress": view.control_plane[0].wanted_ip if view.control_plane else "",
+    }
 
 
 def with_abandoned_add_ons(state: StateRecord, spec: SealClusterSpec) -> StateRecord:
