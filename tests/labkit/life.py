@@ -71,10 +71,14 @@ class Life(SelfManaged):
         """Returns the documents of the manifest. The first one is the SealCluster."""
         return list(yaml.safe_load_all(self.manifest.read_text()))
 
-    def apply(self, documents: list[dict[str, Any]]) -> str:
-        """Writes the manifest and applies it. Returns the progress that the command has shown."""
+    def write(self, documents: list[dict[str, Any]]) -> None:
+        """Writes the manifest."""
         self.manifest.write_text(yaml.safe_dump_all(documents, sort_keys=False))
-        return self.command("apply", "-f", str(self.manifest), "--key", str(self.site.key), "--mirror", self.source).stderr
+
+    def apply(self, documents: list[dict[str, Any]], code: int = 0) -> str:
+        """Writes the manifest, applies it, and checks the exit code. Returns the progress that the command has shown."""
+        self.write(documents)
+        return self.command("apply", "-f", str(self.manifest), "--key", str(self.site.key), "--mirror", self.source, code=code).stderr
 
     def edit(self, *entries: dict[str, Any], without: str = "", **fields: Any) -> str:
         """Adds or replaces entries of spec.images, deletes the entry `without`, sets fields of the spec, and applies the manifest."""

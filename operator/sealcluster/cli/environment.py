@@ -8,22 +8,24 @@ import signal
 import socket
 import time
 import urllib.request
-from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 from urllib.parse import urlsplit
 
-from sealcluster.cli.input.text_files import read_documents, unreadable
+from sealcluster.cli.input.text_files import read, read_documents, unreadable
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.masking import current_mask
-from sealcluster.core.ports import PKI, ApiServer, HostTarget, Management
+from sealcluster.core.ports import PKI, ApiServer, HostTarget, Management, PullAuth
 from sealcluster.images.mirror import Mirror, secrets_of_settings
+from sealcluster.images.settings import ImageSettings
 
 if TYPE_CHECKING:
     from sealcluster.engine import Ports
+    from sealcluster.images.builtin.lookup import Lookup
     from sealcluster.kube.client import KubeClient
     from sealcluster.wiring import Adapters
 
@@ -65,6 +67,21 @@ class Environment:
                 ssh_config=user_file() if user_file().is_file() else None,
             )
         )
+
+    def look_up(self, root: Path, settings: Settings, architectures: Sequence[str], work: Callable[[Lookup], Awaitable[T]]) -> T:
+        """Runs the work with the sources of the built-in images, for hosts of these architectures."""
+        from sealcluster.images.builtin.lookup import Lookup  # noqa: PLC0415 - only commands that look for versions need it
+        from sealcluster.images.service import ImageService  # noqa: PLC0415 - only commands that look for versions need it
+
+        async def session() -> T:
+            service = ImageService(chosen := image_settings(root, settings))
+            try:
+                async with service.build_context("releases", PullAuth()) as build:
+                    return await work(Lookup(chosen, build, architectures))
+            finally:
+                await service.close()
+
+        return self.run(session())
 
     @asynccontextmanager
     async def management_client(self, kubeconfig: Path | None, context: str | None) -> AsyncIterator[KubeClient]:
@@ -130,6 +147,20 @@ class Connections:
     async def tunnel(self, target: HostTarget, address: str, port: int) -> socket.socket:
         """Returns a connection from the host to this address. Raises ConnectionRefusedError if nothing answers there, and SealError."""
         return await self._adapters.hosts.tunnel(target, address, port)
+
+
+def image_settings(root: Path, settings: Settings) -> ImageSettings:
+    """Returns the settings for work on images alone, with the store in the state directory `root`."""
+    mirror, proxy, no_proxy = network_settings(settings)
+    root.mkdir(mode=0o700, parents=True, exist_ok=True)
+    return ImageSettings(
+        store=root / ".store",
+        plain_http=frozenset(settings.insecure_registries),
+        extra_ca=read(Path(settings.registry_ca)) if settings.registry_ca else "",
+        proxy=proxy,
+        no_proxy=frozenset(no_proxy),
+        mirror=mirror,
+    )
 
 
 def network_settings(settings: Settings) -> tuple[Mirror, str, tuple[str, ...]]:

@@ -28,7 +28,7 @@ INVALID = 2
 BLOCKED = 3
 """The user must fix something. The message says what."""
 DIFFERENT = 4
-"""With --exit-code: the plan is not empty, or the cluster is not Ready yet."""
+"""With --exit-code: the plan is not empty, or the cluster is not Ready yet. With `upgrade --check`: there is an upgrade."""
 INTERNAL = 70
 """A bug in SealCluster. The log has the traceback."""
 INTERRUPTED = 130

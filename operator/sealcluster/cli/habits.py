@@ -13,7 +13,6 @@ COMMANDS = {
     "reset": "run `sealcluster delete NAME --reset`",
     "cert": "add the names to spec.certificates.extraSANs, then `sealcluster apply -f FILE`",
     "scp": "put the file into an entry of spec.configs, or use scp",
-    "upgrade": "repeat `sealcluster run` with the newer image",
     "create": "run `sealcluster run IMAGE… --masters ADDRESSES`, or `sealcluster apply -f FILE`",
     "get": "run `sealcluster list` or `sealcluster status NAME`",
     "describe": "run `sealcluster status NAME`",

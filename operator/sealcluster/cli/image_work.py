@@ -15,7 +15,7 @@ from sealcluster.api.built_in import OPERATOR, forms, own_version
 from sealcluster.api.remedies import on_command_line
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit, show
-from sealcluster.cli.environment import network_settings
+from sealcluster.cli.environment import image_settings
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_name, image_reference
@@ -245,16 +245,7 @@ class ImageWork:
     def _settings(self) -> ImageSettings:
         options = self.registries
         settings = Settings().updated(options.insecure_registry, options.registry_ca, options.mirror)
-        mirror, proxy, no_proxy = network_settings(settings)
-        self.context.common.root.mkdir(mode=0o700, parents=True, exist_ok=True)
-        return ImageSettings(
-            store=self.context.common.root / ".store",
-            plain_http=frozenset(settings.insecure_registries),
-            extra_ca=text_files.read(Path(settings.registry_ca)) if settings.registry_ca else "",
-            proxy=proxy,
-            no_proxy=frozenset(no_proxy),
-            mirror=mirror,
-        )
+        return image_settings(self.context.common.root, settings)
 
     def _logins(self) -> PullAuth:
         file = self.auth_file or Path(_DOCKER_CONFIG).expanduser()

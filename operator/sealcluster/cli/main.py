@@ -18,6 +18,7 @@ GROUPS = {
         "run": "Create a cluster, or add images and hosts to it.",
         "apply": "Bring a cluster to the state in a manifest.",
         "edit": "Edit the manifest, see the plan, and apply it.",
+        "upgrade": "Find newer versions, see the plan, and apply it.",
         "retry": "Resume with the manifest that was applied last.",
         "adopt": "Take over a cluster of kubeadm or sealos.",
         "pivot": "Hand a cluster over to an operator.",

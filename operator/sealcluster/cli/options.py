@@ -126,7 +126,7 @@ class ClusterOptions:
 
     images: Annotated[
         list[str] | None,
-        typer.Argument(metavar="IMAGE", help="Cluster images in order. A new cluster needs exactly one with a root file system."),
+        typer.Argument(metavar="IMAGE", help="Cluster images in order, such as kubernetes:v1.37 (default: the newest tested Kubernetes)."),
     ] = None
     masters: Annotated[
         list[str] | None,

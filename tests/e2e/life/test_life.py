@@ -25,6 +25,7 @@ from labkit.product import wait_for
 from labkit.self_managed import OWN
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES, PREVIOUS
+from sealcluster.core.upgrade_path import minor
 
 pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(7200)]
 
@@ -79,12 +80,18 @@ def create(life):
         "metadata": {"name": "api-server"},
         "data": {"logins": yaml.safe_dump(AUTHENTICATION)},
     }
-    refs = {"kubernetes": f"kubernetes:{PREVIOUS}", "flannel": FLANNEL, **STANDARD}
+    refs = {"kubernetes": f"kubernetes:{KUBERNETES}", "flannel": FLANNEL, **STANDARD}
     document = life.site.document([CONTROL_PLANE], WORKERS, name=OWN[0], images=(), apiServer=api_server, deletionPolicy="Retain")
     document["spec"]["hosts"] = hosts_with(life)
     document["spec"]["images"] = [*({"name": name, "ref": ref} for name, ref in refs.items()), operator_entry("none")]
-    with life.only_bundle(refs["kubernetes"], "--with", "standard,sealcluster"):
-        assert HANDED_OVER in life.apply([document, logins])
+    with life.only_bundle(f"kubernetes:{PREVIOUS}", "--with", "standard,sealcluster"):
+        # Only a manifest can declare this cluster. It names a version that the bundle lacks, so that `run` has to find one.
+        assert "has no such image" in life.apply([document, logins], code=3)
+        progress = life.command("run", f"kubernetes:{minor(PREVIOUS)}", "--mirror", life.source).stderr
+    assert f"using kubernetes:{PREVIOUS}" in progress
+    assert HANDED_OVER in progress
+    document["spec"]["images"][0]["ref"] = f"kubernetes:{PREVIOUS}"
+    life.write([document, logins])
 
 
 def install_database(life):
@@ -241,6 +248,7 @@ def test_create_from_a_bundle_joins_workers_while_anonymous_requests_are_restric
     need_bare_machines(life)
     create(life)
     assert life.cluster.ready_nodes() == {CONTROL_PLANE, *WORKERS}
+    assert life.versions() == {PREVIOUS}
     assert life.add_ons() == dict.fromkeys([*STANDARD, "sealcluster"], "Ready")
     assert max_pods(life) == {CONTROL_PLANE: 110, **MAX_PODS}
     assert anonymous_answer(life, "/readyz") == 200
@@ -257,12 +265,17 @@ def test_write_puts_rows_into_a_database_on_both_workers(life):
 def test_upgrade_from_a_bundle_with_the_documented_gate_loses_no_confirmed_row(life):
     need_database_before_the_upgrade(life)
     client = life.client()
-    newer = {"name": "kubernetes", "ref": f"kubernetes:{KUBERNETES}"}
-    with life.only_bundle(newer["ref"], "--network", "none"), client.writing() as outcomes, ThreadPoolExecutor(1) as pool:
-        upgrade = pool.submit(life.edit, newer, rollout={"gates": [documented_gate()]})
+    newer, to = f"kubernetes:{KUBERNETES}", ("--to", minor(KUBERNETES))
+    life.edit(rollout={"gates": [documented_gate()]})
+    found = json.loads(life.command("upgrade", *to, "--check", "-o", "json", "--mirror", life.mirror_url, code=4).stdout)
+    assert found["images"][0]["next"]["ref"] == newer
+    with life.only_bundle(newer, "--network", "none"), client.writing() as outcomes, ThreadPoolExecutor(1) as pool:
+        upgrade = pool.submit(life.command, "upgrade", *to, "--yes", "--mirror", life.source)
         wait_for("the gate to hold a drain", lambda: upgrade.done() or waits_for_the_gate(life), 3000, every=10)
         held = not upgrade.done()
-        assert "waiting for spec.rollout.gates" in upgrade.result(), "the command has never named the gate"
+        assert "waiting for spec.rollout.gates" in upgrade.result().stderr, "the command has never named the gate"
+        life.command("upgrade", "-f", str(life.manifest), "--mirror", life.source)
+    assert life.documents()[0]["spec"]["images"][0] == {"name": "kubernetes", "ref": newer}
     print(f"{outcomes.count(True)} rows were confirmed, and {outcomes.count(False)} refused")  # noqa: T201 - for people
     assert life.versions() == {KUBERNETES}
     assert max_pods(life) == {CONTROL_PLANE: 110, **MAX_PODS}

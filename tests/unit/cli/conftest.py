@@ -15,6 +15,7 @@ import bcrypt
 import pytest
 from typer.testing import CliRunner
 
+from sealcluster.cli.environment import Environment, network_settings
 from sealcluster.cli.main import app
 from sealcluster.engine import Ports
 from sealcluster.kube.client import KubeClient
@@ -123,6 +124,14 @@ class ModelEnvironment:
         self.opened += 1
         self.settings.append(settings)
         return ModelConnections(self)
+
+    def look_up(self, root, settings, architectures, work):
+        """The real look-up of versions, which may only ask bundles or a mirror on loopback."""
+        mirror = network_settings(settings)[0]
+        is_on_loopback = "" in mirror.servers and all(server.host.startswith("127.0.0.1:") for server in mirror.servers.values())
+        if not (mirror.only_archives or is_on_loopback):
+            pytest.fail("a test looks up versions outside of this computer")
+        return Environment().look_up(root, settings, architectures, work)
 
     @asynccontextmanager
     async def management_client(self, kubeconfig, context):

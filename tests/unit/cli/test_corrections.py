@@ -116,7 +116,7 @@ def test_an_upgrade_that_has_begun_is_not_taken_back():
 
 def test_hosts_alone_make_no_cluster(cli):
     done = cli("run", "--nodes", "10.0.0.12")
-    assert (done.code, "a new one needs an IMAGE" in done.err) == (2, True)
+    assert (done.code, "a new one needs --masters" in done.err) == (2, True)
     cli.run("--name", "one", *SOON)
     assert "to add hosts to one, pass --name" in cli("run", "--nodes", "10.0.0.12").err
     assert not (cli.state / "default").exists()

@@ -181,7 +181,7 @@ def test_a_name_cannot_leave_the_directory(cli, name):
 def test_wrong_usage_is_explained(cli):
     done = cli("run")
     assert done.code == 2
-    assert "IMAGE" in done.err
+    assert "--masters" in done.err
 
 
 def test_immutable_fields_stay_immutable_after_delete_retain(cli, apply, manifest):

@@ -10,6 +10,7 @@ from public_interface import interface, key_paths
 
 from labkit.manifests import ROOT
 from sealcluster import api
+from sealcluster.api.built_in import ADD_ONS, OPERATOR
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.state.records import Records
 from sealcluster.core.paths import PROTECTION_MARK
@@ -84,6 +85,12 @@ def test_what_a_release_offered_exists_or_is_listed_as_removed(release):
     gone = set((release / "interface.txt").read_text().splitlines()) - set(interface())
     assert sorted(line for line in gone if line.partition(" ")[2] not in listed) == []
     assert [line for line in gone if line.startswith(("command", "option", "field", "metric", "alert"))] == []
+
+
+def test_the_page_names_what_has_changed_for_an_unchanged_manifest():
+    text = PAGE.read_text()
+    assert "is updated without a drain" in text
+    assert [name for name in (*ADD_ONS, OPERATOR) if f"`{name}`" not in text] == [], "their short names no longer mean Docker Hub"
 
 
 def test_every_former_phase_has_a_recording_rule_and_a_successor():

@@ -14,6 +14,7 @@ from sealcluster.api import InvalidSealCluster, SealCluster
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.context import Context, make_context, show
 from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.confirmation import answer
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
@@ -81,13 +82,13 @@ def _edit_until_agreed(
             _show_plan(context, records, applied, request, wait)
         except (InvalidSealCluster, SealError) as error:
             _print_error(error)
-            if _answer("Edit again? [Y/n]") in ("", "y", "yes"):
+            if answer("Edit again? [Y/n]") in ("", "y", "yes"):
                 continue
             raise _declined(applied) from None
-        answer = _answer("Apply? [y/N, or e to edit again]")
-        if answer in ("y", "yes"):
+        reply = answer("Apply? [y/N, or e to edit again]")
+        if reply in ("y", "yes"):
             return request
-        if answer not in ("e", "edit"):
+        if reply not in ("e", "edit"):
             raise _declined(applied)
 
 
@@ -124,14 +125,6 @@ def _print_error(error: InvalidSealCluster | SealError) -> None:
         return
     for item in error.errors:
         print_message(str(item))
-
-
-def _answer(question: str) -> str:
-    """Asks the user. The end of the input means no."""
-    try:
-        return str(typer.prompt(question, err=True, default="", show_default=False)).strip().lower()
-    except typer.Abort:
-        return "no"
 
 
 def _declined(applied: SealCluster) -> TerminalError:

@@ -9,15 +9,19 @@ from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
 from sealcluster.cli.input.request import refuse_wrong_types
-from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, OutputOptions
+from sealcluster.cli.input.versions import leaves_version_open
+from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, OutputOptions, RegistryOptions, given_options, refuse_options
+from sealcluster.cli.reconcile import settings_for
 
 
-def gen(ctx: typer.Context, options: ClusterOptions, output: OutputOptions, common: CommonOptions) -> None:
+def gen(ctx: typer.Context, options: ClusterOptions, registries: RegistryOptions, output: OutputOptions, common: CommonOptions) -> None:
     """Print the SealCluster manifest that `run` would apply. Contacts no host and stores nothing."""
     context = make_context(ctx, common)
-    document = draft(context, options).document
+    if not options.self_managed and not leaves_version_open(options):
+        refuse_options("no version is looked up", given_options(registries), "pass it to the command that applies the manifest")
+    document = draft(context, options, registries).document
     if options.self_managed:
         records = context.records(options.name)
-        pass_settings(document["spec"], records.settings(), records.applied_if_readable())
+        pass_settings(document["spec"], settings_for(records, registries), records.applied_if_readable())
     refuse_wrong_types(context, validated(document))
     emit(document, Format.YAML if output.format is Format.TEXT else output.format)

@@ -28,12 +28,13 @@ def run(
 ) -> None:
     """Create a cluster on bare machines. For an existing cluster, resume, and add new images and hosts.
 
+    Without a version, or with a minor one, the newest release that fits is written into the manifest; `upgrade` changes it later.
     If the command is interrupted or fails, run it again: it resumes. If you correct it, what no host was changed for is forgotten.
     To remove hosts or images, use `edit`.
     """
     context = make_context(ctx, common)
     manager = recorded_manager(context, options.name)
-    found = draft(context, options)
+    found = draft(context, options, registries)
     before, document = found.stored, found.document
     if options.self_managed:
         pass_settings(document["spec"], settings_for(manager.records, registries, afresh=found.afresh), before)

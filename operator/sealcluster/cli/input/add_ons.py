@@ -32,8 +32,8 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
     present = {add_on_name(ref) for ref in refs}
     has_flannel = image_repository(DEFAULT_NETWORK) in map(image_repository, refs)
     found: dict[str, str] = {}
-    for word in (word.strip().lower() for text in texts for word in text.split(",") if word.strip()):
-        names = [name for name in ADD_ONS if add_on_sources(name).get(STANDARD)] if word == STANDARD else [_known(word)]
+    for word in _words(texts):
+        names = _names(word)
         if word == STANDARD and not has_flannel:
             print_message(
                 f"note: {STANDARD} leaves out {_POLICIES}, which is for the built-in Flannel; other pod networks enforce policies"
@@ -41,6 +41,19 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
             names.remove(_POLICIES)
         found |= {name: _release(name, _kubernetes_version(refs)) for name in names if name not in present}
     return list(found.values())
+
+
+def add_on_names(texts: Sequence[str]) -> list[str]:
+    """Returns the names of the add-ons that `--with` asks for."""
+    return [name for word in _words(texts) for name in _names(word)]
+
+
+def _words(texts: Sequence[str]) -> list[str]:
+    return [word.strip().lower() for text in texts for word in text.split(",") if word.strip()]
+
+
+def _names(word: str) -> list[str]:
+    return [name for name in ADD_ONS if add_on_sources(name).get(STANDARD)] if word == STANDARD else [_known(word)]
 
 
 def _known(name: str) -> str:

@@ -1,4 +1,4 @@
-"""Asks for confirmation before a command that loses data."""
+"""Asks for confirmation before a command changes a cluster or loses data."""
 
 from __future__ import annotations
 
@@ -18,3 +18,11 @@ def confirm(verb: str, name: str, effect: str, *, yes: bool) -> None:
     question = f"{verb.capitalize()} {name}: {effect}. Type the cluster's name to confirm"
     if typer.prompt(question, err=True, default="", show_default=False) != name:
         raise invalid_spec(f"confirming to {verb} {name}: not confirmed")
+
+
+def answer(question: str) -> str:
+    """Asks the user. The end of the input means no."""
+    try:
+        return str(typer.prompt(question, err=True, default="", show_default=False)).strip().lower()
+    except typer.Abort:
+        return "no"

@@ -7,15 +7,18 @@ place when the cluster was last Ready, is never forgotten.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from sealcluster.api import Role, SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import build
-from sealcluster.cli.options import ClusterOptions
+from sealcluster.cli.input.versions import lacks_root, with_version
+from sealcluster.cli.options import ClusterOptions, RegistryOptions
 from sealcluster.cli.state.records import Records, cluster_names, to_manifest
+from sealcluster.cli.state.settings import Settings
+from sealcluster.core.builtin import KUBERNETES, is_built_in, is_chart
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.state import StateRecord
 
@@ -34,29 +37,51 @@ class Draft:
     state_version: str | None = None
     """Version of the state record that told what may be forgotten; None if it was not asked."""
     afresh: bool = False
-    """True if nothing of `stored` is kept."""
+    """True if nothing of `stored` is kept, not even the settings for registries."""
 
 
-def draft(context: Context, options: ClusterOptions) -> Draft:
+def draft(context: Context, options: ClusterOptions, registries: RegistryOptions) -> Draft:
     """Returns the manifest for the options of `run` or `gen`, and prints what it forgets."""
     records = Records(context.common.root, options.name)
     stored = records.last_applied()
     _refuse_incomplete(options, records, exists=stored is not None)
+    state, version = context.environment.run(records.management.load_state()) if stored is not None else (None, None)
+
+    def completed(given: ClusterOptions, *specs: Document, afresh: bool = False) -> ClusterOptions:
+        known = Settings() if afresh else records.settings()
+        settings = known.updated(registries.insecure_registry, registries.registry_ca, registries.mirror)
+        earlier = [image["ref"] for spec in specs for image in spec.get("images", ())]
+        running = state.version if state is not None and state.init.initialized else ""
+        return replace(given, images=with_version(context, given, settings, earlier, running))
+
     if stored is None:
-        return Draft(build(options, None), None, {})
+        return Draft(build(completed(_with_root(options)), None), None, {})
     manifest, before = to_manifest(stored), records.before_run(stored)
     if before is None:
-        return Draft(build(options, to_manifest(stored)), stored, manifest["spec"])
-    state, version = context.environment.run(records.management.load_state())
+        return Draft(build(completed(options, manifest["spec"]), to_manifest(stored)), stored, manifest["spec"])
     settled = settled_spec(manifest["spec"], before, state or StateRecord(""))
-    afresh = bool(not settled and options.images and options.masters)
+    is_new = not settled and _replaces_first_run(options, stored)
+    afresh = is_new and bool(options.images)
+    options = completed(_with_root(options) if is_new else options, manifest["spec"], settled, afresh=afresh)
     start = _with_hosts(settled, manifest["spec"], options) if settled else manifest["spec"]
-    document = build(options, None if afresh else {**manifest, "spec": start})
+    document = build(options, None if is_new else {**manifest, "spec": start})
     places = {host["name"]: place for place, host in enumerate(manifest["spec"]["hosts"])}
-    if not afresh:  # a host that is named again keeps its place, so that the same command changes nothing
+    if not is_new:  # a host that is named again keeps its place, so that the same command changes nothing
         document["spec"]["hosts"].sort(key=lambda host: places.get(host["name"], len(places)))
     _tell_forgotten(manifest["spec"], document["spec"])
     return Draft(document, stored, settled, version, afresh)
+
+
+def _with_root(options: ClusterOptions) -> ClusterOptions:
+    """Returns the options for a new cluster, with the built-in Kubernetes unless they may name another."""
+    images = options.images or []
+    return replace(options, images=[KUBERNETES, *images]) if lacks_root(images) else options
+
+
+def _replaces_first_run(options: ClusterOptions, stored: SealCluster) -> bool:
+    """Returns True if the command describes a whole cluster. Without images, it does not stand for one of other images."""
+    is_built_in_cluster = all(is_built_in(image.ref) or is_chart(image.ref) for image in stored.spec.images)
+    return bool(options.masters) and (bool(options.images) or is_built_in_cluster)
 
 
 def settled_spec(spec: Document, before: Mapping[str, Any], state: StateRecord) -> Document:
@@ -118,10 +143,16 @@ def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: boo
     additions = (options.masters, options.nodes, options.network, options.add_ons, options.values, options.self_managed)
     if options.images or (exists and any(additions)):
         return
+    others = ", ".join(name for name in cluster_names(records.root) if name != records.name)
+    may_mean_another = bool(others) and records.name == ClusterOptions.name
+    if options.masters and not may_mean_another:
+        return
     if exists:
         cause, remedy = "they name no IMAGE and no host", f"to resume, run `sealcluster retry {records.name}`"
+    elif options.masters:
+        cause = f"there is no cluster {records.name}, and they name no IMAGE"
+        remedy = f"to add hosts to {others}, pass --name; to create {records.name}, add the image {KUBERNETES}"
     else:
-        others = ", ".join(name for name in cluster_names(records.root) if name != records.name)
-        cause = f"there is no cluster {records.name}, and a new one needs an IMAGE"
-        remedy = f"to add hosts to {others}, pass --name" if others else "name one, such as kubernetes:vX.Y.Z"
+        cause = f"there is no cluster {records.name}, and a new one needs --masters"
+        remedy = f"to add hosts to {others}, pass --name" if others else "pass an address, such as --masters 10.0.0.11"
     raise invalid_spec(f"reading the arguments: {cause}", remedy)

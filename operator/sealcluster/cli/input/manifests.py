@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import base64
+import os
+import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,7 +18,7 @@ from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import invalid_spec
 from sealcluster.kube.secret_data import IDENTITY
-from sealcluster.readers import helm_differences
+from sealcluster.readers import helm_differences, yaml_edit
 from sealcluster.render.kubeadm.value_types import unknown_fields
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
@@ -67,6 +69,27 @@ def read_manifests(path: Path) -> Manifests:
     manifests = Manifests(cluster, referenced)
     check_api_server_files(manifests, may_be_in_use=True)  # the engine checks the rest, because it sees the hosts
     return manifests
+
+
+def change_images(path: Path, changes: yaml_edit.Changes) -> None:
+    """Sets fields of `spec.images` in a file that `read_manifests` has accepted. Replaces it atomically, with its mode and owner."""
+    file = path.expanduser().resolve()
+    fields = (f"spec.images[{place}].{name} to {value}" for place, named in changes.items() for name, value in named.items())
+    by_hand = f"set {', '.join(fields)} yourself"
+    if not file.is_file() or not os.access(file, os.W_OK):
+        raise invalid_spec(f"changing {path}: it is no file that you may write", by_hand)
+    try:
+        data = yaml_edit.with_images_changed(file.read_bytes(), changes)
+    except ValueError as error:
+        raise invalid_spec(f"changing {path}: {error}", by_hand) from None
+    stat = file.stat()
+    with tempfile.TemporaryDirectory(prefix=f".{file.name}.", dir=file.parent) as scratch:
+        new = Path(scratch) / file.name
+        new.write_bytes(data)
+        if os.geteuid() == 0:  # nobody else may give a file away
+            os.chown(new, stat.st_uid, stat.st_gid)
+        new.chmod(stat.st_mode)
+        new.replace(file)
 
 
 def check_api_server_files(manifests: Manifests, *, may_be_in_use: bool) -> None:

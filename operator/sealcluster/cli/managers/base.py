@@ -12,6 +12,7 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.options import Format, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.output.status_tree import StatusView
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import Management
 from sealcluster.engine import Report
@@ -117,6 +118,14 @@ class Manager(ABC):
 
     def require_control(self, doing: str, command: str) -> None:  # noqa: B027 - an outside operator always can
         """Raises TerminalError if this manager cannot do what stops the cluster's API. `command` does it after a take-back."""
+
+    @abstractmethod
+    def settings(self, registries: RegistryOptions) -> Settings:
+        """Returns how this computer reaches the sources of the cluster's images, with these options."""
+
+    @abstractmethod
+    def upgrade(self, request: Request, wait: WaitOptions) -> None:
+        """Brings the cluster to a request that differs from its SealCluster at most in references and recipes."""
 
     @abstractmethod
     def request(self, wish: Wish, wait: WaitOptions) -> None:

@@ -16,10 +16,19 @@ from sealcluster.cli.managers.base import Look, Manager, Plan, T, Wish
 from sealcluster.cli.options import Format, LoginOptions, RegistryOptions, WaitOptions, refuse_options
 from sealcluster.cli.output import failure_details
 from sealcluster.cli.output.status_tree import StatusView
-from sealcluster.cli.reconcile import apply_request, converge_annotated, delete_cluster, generation, previewed, validate_request
+from sealcluster.cli.reconcile import (
+    apply_request,
+    converge_annotated,
+    delete_cluster,
+    generation,
+    previewed,
+    settings_for,
+    validate_request,
+)
 from sealcluster.cli.session import annotated, desired_of, holder_identity, run_to_end
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records, to_manifest
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TransientError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import Management
@@ -169,6 +178,12 @@ class LocalManager(Manager):
     ) -> None:
         """Brings the cluster to the requested state. Calls `stored` once the request is on record. `data` is as for `retry`."""
         apply_request(self.context, command, request, wait, output, stored, acknowledged=data)
+
+    def settings(self, registries: RegistryOptions) -> Settings:
+        return settings_for(self.records, registries)
+
+    def upgrade(self, request: Request, wait: WaitOptions) -> None:
+        self.apply("upgrade", request, wait, Format.TEXT)
 
     def request(self, wish: Wish, wait: WaitOptions) -> None:
         if self.cluster().deleting and TAKE_OVER_ANNOTATION in wish.annotations:

@@ -22,12 +22,14 @@ from sealcluster.cli.managers.operator import Body, RemoteOperator, is_passing, 
 from sealcluster.cli.options import Format, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions, given_options, refuse_options
 from sealcluster.cli.output import failure_details, plan_table
 from sealcluster.cli.output.status_tree import StatusView
+from sealcluster.cli.reconcile import settings_for
 from sealcluster.cli.session import refuse_ineffective
+from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.presence import Presence, unknown
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.errors import Refused
+from sealcluster.kube.errors import Conflict, Refused
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.presence import PresenceReader
 from sealcluster.kube.resources import SEALCLUSTERS
@@ -214,6 +216,24 @@ class OutsideOperator(Manager):
 
     def unfinished(self, annotation: str, phase: str) -> str:
         return unfinished_request(self._reported.status, self.body["metadata"].get("annotations") or {}, annotation, phase)
+
+    def settings(self, registries: RegistryOptions) -> Settings:
+        return settings_for(None, registries)
+
+    def upgrade(self, request: Request, wait: WaitOptions) -> None:
+        """Patches only the changed fields, so that whoever has applied the others keeps them."""
+        self._check_lost_hosts(wait)
+        if self._reported.presence.is_gone:
+            raise nobody(f"upgrading {self.name}", self._reported.presence)
+        patch = [{"op": "test", "path": "/metadata/generation", "value": self.body["metadata"]["generation"]}]
+        for place, (old, new) in enumerate(zip(self.body["spec"]["images"], request.cluster.spec.images, strict=True)):
+            changed = {name: value for name, value in (("ref", new.ref), ("recipe", new.recipe)) if value != old.get(name)}
+            patch += [{"op": "add", "path": f"/spec/images/{place}/{name}", "value": value} for name, value in changed.items()]
+        try:
+            self._with_link(lambda link: link.client.patch(SEALCLUSTERS, self.name, patch, self._namespace))
+        except Conflict:
+            raise TransientError(f"changing {self.name}: somebody else has just changed it", remedy="run the same command again") from None
+        self.request(Wish("upgrade", retry_annotation(self.context), "upgrade {}"), wait)
 
     def request(self, wish: Wish, wait: WaitOptions, output: Format = Format.TEXT) -> None:
         self._check_lost_hosts(wait)

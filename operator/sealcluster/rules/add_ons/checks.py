@@ -56,7 +56,7 @@ def check_version(view: ClusterView, image: ImageInfo) -> None:
         return
     version = view.destination or view.version
     constraint = image.labels.get(SUPPORTED_KUBERNETES, "")
-    if _supports(constraint, version):
+    if supports(constraint, version):
         return
     built_in_name = add_on_name(image.ref)
     fitting_ref = release_for(built_in_name, version) if built_in_name else None
@@ -99,13 +99,13 @@ def obstacles_to_upgrade(view: ClusterView, phase: str) -> Iterator[Problem]:
 def release_for(name: str, kubernetes: str) -> str | None:
     """Return the reference of the newest release of a built-in add-on that supports this Kubernetes, or None."""
     releases = add_on_sources(name)["releases"]
-    fitting = [release for release, constraint in releases.items() if _supports(constraint, kubernetes)]
+    fitting = [release for release, constraint in releases.items() if supports(constraint, kubernetes)]
     if not fitting:
         return None
     return f"{name}:v{max(fitting, key=version_numbers)}"
 
 
-def _supports(constraint: str, version: str) -> bool:
+def supports(constraint: str, version: str) -> bool:
     """Return True unless the version violates the constraint.
 
     If one of them cannot be parsed, the version passes: Helm has the last word on a chart's own constraint.

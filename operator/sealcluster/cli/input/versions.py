@@ -1,0 +1,99 @@
+"""Gives `run` and `gen` the full version of Kubernetes, if the command names none or only a minor one."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING
+
+from sealcluster.api.built_in import add_on_name
+from sealcluster.cli.context import Context
+from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.add_ons import add_on_names
+from sealcluster.cli.input.pod_network import Network
+from sealcluster.cli.options import ClusterOptions
+from sealcluster.cli.state.settings import Settings
+from sealcluster.core.builtin import CILIUM, KUBERNETES, is_built_in, is_chart
+from sealcluster.core.errors import SealError, invalid_spec
+from sealcluster.core.releases import Pins
+from sealcluster.core.upgrade_path import minor
+from sealcluster.images.builtin.lookup import pins_of
+from sealcluster.images.errors import ImageNotFound
+from sealcluster.rules.releases import Wanted, objectors, open_series, refuse_backwards, tested_series, version_in
+
+if TYPE_CHECKING:
+    from sealcluster.images.builtin.lookup import Lookup
+
+_IN_FULL = f"name the version in full, as {KUBERNETES}:vX.Y.Z"
+
+
+def lacks_root(images: Sequence[str]) -> bool:
+    """Returns True if none of these images can be a root file system."""
+    return all(is_chart(ref) or (is_built_in(ref) and ref.partition(":")[0] != KUBERNETES) for ref in images)
+
+
+def leaves_version_open(options: ClusterOptions) -> bool:
+    """Returns True if the command may have to look up the version."""
+    images = options.images or ()
+    return lacks_root(images) or any(open_series(ref) is not None for ref in images)
+
+
+def with_version(context: Context, options: ClusterOptions, settings: Settings, earlier: Sequence[str], running: str) -> list[str]:
+    """Returns the command's images with a full version for the built-in Kubernetes.
+
+    `earlier`: the references of the cluster's manifests, the latest first. One that fits is kept, so that a repeated command
+    resumes. `running`: the version of the cluster; empty if it runs none yet.
+    """
+    images = list(options.images or ())
+    for place, ref in enumerate(images):
+        series = open_series(ref)
+        if series is not None and not (running and ref in earlier):  # an old cluster may have that name from Docker Hub
+            images[place] = f"{KUBERNETES}:{_version(context, options, settings, series, earlier, running)}"
+    return images
+
+
+def _version(context: Context, options: ClusterOptions, settings: Settings, series: str, earlier: Sequence[str], running: str) -> str:
+    add_ons = _chosen_add_ons(options)
+    pins = {name: pins_of(name) for name in (text.partition(":")[0] for text in add_ons)}
+    for version in (version_in(ref) for ref in earlier if ref.startswith(f"{KUBERNETES}:") and version_in(ref)):
+        if minor(version) == series or (not series and (running or not objectors(add_ons, pins, minor(version)))):
+            return version
+    if running and not series:
+        raise invalid_spec(f"reading the arguments: the cluster runs Kubernetes {running} from an image that is not built in", _IN_FULL)
+    if running:
+        refuse_backwards("reading the arguments", Wanted(series), running)
+    with context.spinner("looking up the version of Kubernetes"):
+        found, note = context.environment.look_up(context.common.root, settings, (), partial(_find, series, add_ons, pins))
+    if running:
+        refuse_backwards("reading the newest release at the source", Wanted(series, found), running)
+    print_message(note)
+    return found
+
+
+def _chosen_add_ons(options: ClusterOptions) -> list[str]:
+    """Returns the built-in add-ons of the command: references where it names a release, else names."""
+    named = {add_on_name(ref): ref for ref in options.images or () if add_on_name(ref)}
+    names = [*add_on_names(options.add_ons or ()), *([CILIUM] if options.network is Network.CILIUM else [])]
+    return list((dict(zip(names, names, strict=True)) | named).values())
+
+
+async def _find(series: str, add_ons: Sequence[str], pins: Mapping[str, Pins], lookup: Lookup) -> tuple[str, str]:
+    """Returns the newest release that fits, and a sentence on the choice."""
+    holding: list[str] = []
+    for candidate in [series] if series else tested_series():
+        against = [] if series else objectors(add_ons, pins, candidate)
+        if against:
+            holding = against
+            continue
+        try:
+            version = await lookup.newest_patch(candidate)
+        except SealError as error:
+            error.message = f"finding the version of Kubernetes: {error.message}"
+            raise
+        if version:
+            what = f"release of {series}" if series else "tested release"
+            held = f" that {', '.join(holding)} {'supports' if len(holding) == 1 else 'support'}" if holding else ""
+            return version, f"using {KUBERNETES}:{version}, the newest {what}{held}, according to {lookup.source.name}"
+        holding = []
+    what = f"release of {series}" if series else f"tested release{' that the add-ons support' if add_ons else ''}"
+    raise ImageNotFound(f"finding the version of Kubernetes: there is no {what} according to {lookup.source.name}", remedy=_IN_FULL)
