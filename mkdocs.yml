@@ -53,6 +53,7 @@ nav:
   - Logins for people: logins.md
 - Operate:
   - Change a running cluster: operations.md
+  - Stay current: upgrade-command.md
   - Upgrades and settings: upgrades.md
   - Kubelet settings: kubelet.md
   - Certificates: certificates.md

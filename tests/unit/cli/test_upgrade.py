@@ -13,6 +13,7 @@ from sealcluster.images.builtin.recipe import revisions
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.rules import releases
+from simulator.model import images as model_images
 from simulator.model.images import CNI, HELLO, NEWER, ROOTFS
 
 from .own_cluster import OwnCluster
@@ -290,7 +291,7 @@ def test_a_self_managed_cluster_is_made_and_upgraded_with_sources_that_have_only
     cli.machines("a")
     manifest = cli("gen", "kubernetes:v1.35.2", CNI, HELLO, *HOST, "--self-managed").out
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(images, "add", lambda built: None)  # so the source lacks that release
+        patch.setattr(model_images, "is_built_in", lambda ref: False)  # so the source lacks that release
         done = cli("apply", "-f", "-", "--password-file", str(cli.password), stdin=manifest)
     assert (done.code, "no such image" in done.err) == (3, True), done.err
     assert "manages itself" in cli("run", "kubernetes:v1.34").err
