@@ -54,7 +54,7 @@ class _Places:
 
     def offset(self, mark: Any) -> int:
         """Return the position of a mark. The parser has seen no byte order marks."""
-        start = self._starts[min(mark.line, len(self._starts) - 1)]
+        start: int = self._starts[min(mark.line, len(self._starts) - 1)]
         while self.text.startswith(user_text.BYTE_ORDER_MARK, start):
             start += 1
         return start + int(mark.column)
