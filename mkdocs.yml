@@ -56,6 +56,7 @@ nav:
   - Change a running cluster: operations.md
   - Stay current: upgrade-command.md
   - Upgrades and settings: upgrades.md
+  - Dead hosts: dead-hosts.md
   - Kubelet settings: kubelet.md
   - Certificates: certificates.md
   - Backups: backups.md

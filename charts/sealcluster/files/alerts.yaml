@@ -41,6 +41,20 @@
   annotations:
     summary: "{{ $value }} hosts of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are unreachable"
     description: The operator cannot open SSH sessions to them. status.hosts names the hosts and the reasons.
+- alert: SealClusterHostNotRepaired
+  expr: sealcluster_hosts{state="not_repaired"} > 0
+  for: 5m
+  labels: {severity: critical}
+  annotations:
+    summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} needs a person
+    description: Its repair has failed or is not allowed. status.hosts says why, and what the host holds up.
+- alert: SealClusterBmcUnusable
+  expr: sealcluster_hosts{state="bmc_unusable"} > 0
+  for: 1h
+  labels: {severity: warning}
+  annotations:
+    summary: "{{ $value }} BMCs of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are unusable"
+    description: They do not answer, or are not proven to be those of their hosts. status.warnings says why.
 - alert: SealClusterNodesNotReady
   expr: >-
     sealcluster_hosts{state="joined"} - ignoring (state) sealcluster_hosts{state="ready"} > 0

@@ -19,6 +19,7 @@ from sealcluster.core.state import Cause
 from sealcluster.engine import Report
 from sealcluster.rules.end_of_life import end_of_life
 from sealcluster.rules.etcd import health as etcd_health
+from sealcluster.rules.names import POWER
 from sealcluster.rules.power.messages import unusable_bmcs
 
 CONTENT_TYPE = CONTENT_TYPE_LATEST
@@ -211,6 +212,7 @@ def _host_states(report: Report) -> dict[str, int]:
         "unreachable": sum(host.error is not None for host in view.hosts.values()),
         "off": sum(host.outage is not None and host.outage.may_be_off for host in view.hosts.values()),
         "repairing": sum(host.outage is not None and host.outage.cause == Cause.REPAIR for host in view.hosts.values()),
+        "not_repaired": len({problem.host for problem in report.problems if problem.phase == POWER and problem.host}),
         "bmc_unusable": len(unusable_bmcs(view)),
         "joined": sum(node is not None for node in nodes.values()),
         "ready": sum(node is not None and node.ready for node in nodes.values()),
