@@ -130,6 +130,7 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --upgrade
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --adopted
+	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --dead-hosts
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --secrets
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 20000)) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $$(($(SEED) + 40000)) --runs $(RUNS) --jobs $(JOBS) --day-two

@@ -580,6 +580,30 @@ spec:
       labels:
         severity: warning
     -
+      alert: SealClusterHostNotRepaired
+      annotations:
+        description: Its repair has failed or is not allowed. status.hosts says why, and
+          what the host holds up.
+        runbook_url: https://docs.example/runbooks#sealclusterhostnotrepaired
+        summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} needs
+          a person
+      expr: sealcluster_hosts{state="not_repaired"} > 0
+      for: 5m
+      labels:
+        severity: critical
+    -
+      alert: SealClusterBmcUnusable
+      annotations:
+        description: They do not answer, or are not proven to be those of their hosts. status.warnings
+          says why.
+        runbook_url: https://docs.example/runbooks#sealclusterbmcunusable
+        summary: '{{ $value }} BMCs of SealCluster {{ $labels.namespace }}/{{ $labels.name
+          }} are unusable'
+      expr: sealcluster_hosts{state="bmc_unusable"} > 0
+      for: 1h
+      labels:
+        severity: warning
+    -
       alert: SealClusterNodesNotReady
       annotations:
         description: They have joined, the operator is not changing anything, and their

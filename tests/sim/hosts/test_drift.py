@@ -1,5 +1,6 @@
 """What somebody else changes on a finished cluster is found within minutes, shown, and put right; health is told as it is."""
 
+import asyncio
 from dataclasses import replace
 
 import pytest
@@ -351,3 +352,15 @@ def test_what_the_image_has_installed_is_repaired_beside_other_work(beside):
         await sim.settled()
 
     simulate(cluster(*names), scenario)
+
+
+def test_an_agent_that_keeps_undoing_a_repair_is_suspected_and_no_bug_of_ours():
+    async def scenario(sim):
+        await sim.settled()
+        for _ in range(6000):
+            sim.machine("w1").forwarding = 0
+            await asyncio.sleep(0.02)
+        (problem,) = sim.last.problems
+        assert (problem.reason, "keeps undoing the repair" in problem.remedy) == ("DriftFound", True)
+
+    simulate(cluster("m1", "w1"), scenario)

@@ -98,3 +98,9 @@ def test_a_defect_is_noticed(monkeypatch, defect, seed, violation):
     assert day_two.run(seed)[0].problems == []
     monkeypatch.setattr(*defect)
     assert violation in "; ".join(day_two.run(seed)[0].problems)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", [120001, 120002, 120003])
+def test_hosts_are_repaired_and_cycled_between_other_operations(seed):
+    assert day_two.run(seed)[0].problems == []

@@ -48,7 +48,7 @@ def test_a_host_is_cycled_and_switched_off_and_on(managed, manager):  # noqa: F8
     assert json.loads(power(here, "status -o json").out) == {"hosts": [{"host": "w", "bmc": "b.bmc:443", "power": "On", "problem": ""}]}
     assert (power(here, "cycle w").code, here.environment.bmcs.of("b").orders) == (2, [])
     done = power(here, "cycle w --yes --timeout 30m")
-    assert (done.code, done.err.splitlines()[-1]) == (0, "power cycle w: done")
+    assert (done.code, done.err.splitlines()[-1]) == (0, "sealcluster: power cycle w: done")
     assert (here.environment.bmcs.of("b").orders, the_cluster(here).nodes["w"].unschedulable) == ([Power.OFF, Power.ON], False)
 
     assert power(here, "off 10.0.0.12 --yes --timeout 30m").code == 0
@@ -58,7 +58,10 @@ def test_a_host_is_cycled_and_switched_off_and_on(managed, manager):  # noqa: F8
     assert here("retry --timeout 30m").code == 0
 
     done = power(here, "off default-m1 --yes --timeout 30m")
-    assert (done.code, done.err.splitlines()[-1]) == (3, "power off default-m1: refused: the entry of default-m1 in spec.hosts has no bmc")
+    assert (done.code, done.err.splitlines()[-1]) == (
+        3,
+        "sealcluster: power off default-m1: refused: the entry of default-m1 in spec.hosts has no bmc",
+    )
     for line, says in (
         ("status default-m1", "has no bmc"),
         ("on x", "has no host x"),
@@ -80,7 +83,7 @@ def test_a_host_that_is_off_is_freed_and_returns_without_another_command(managed
 
     here.environment.run(in_the_model(lambda: add_attached_pod(api, "w", "db-0")))
     done = power(here, "is-off w --yes --timeout 30m")
-    assert (done.code, done.err.splitlines()[-1]) == (3, "power is-off w: refused: w is not off: it answers at its SSH port")
+    assert (done.code, done.err.splitlines()[-1]) == (3, "sealcluster: power is-off w: refused: w is not off: it answers at its SSH port")
 
     here.environment.power_off(here.machines["b"])
     assert power(here, "is-off w --yes --timeout 30m").code == 0

@@ -26,6 +26,7 @@ ORDERS = 4
 """Orders to cut the power after which an attempt is over. A busy BMC drops some, and so does an operator that is killed."""
 ORDER_INTERVAL = 30.0
 POWER_ON_SECONDS = 60.0
+POWERING_OFF = "PoweringOff"
 
 
 async def own_system(context: Context, view: ClusterView, host: HostView) -> System:
@@ -90,7 +91,9 @@ class Switching:
         """Order the BMC to cut the power while that is still right, and wait until it says Off."""
         since_order = abs(self._context.clock.now() - self._outage.time) if self._outage.orders else ORDER_INTERVAL
         while (system := await own_system(self._context, self._view, self._host)).power != Power.OFF:
-            if self._outage.orders < ORDERS and since_order >= ORDER_INTERVAL and await self._order_cut(system):
+            is_obeying = bool(self._outage.orders) and system.power == POWERING_OFF
+            is_order_due = self._outage.orders < ORDERS and since_order >= ORDER_INTERVAL and not is_obeying
+            if is_order_due and await self._order_cut(system):
                 since_order = 0.0
             if not self._outage.orders:
                 return  # the next plan says what it waits for, or calls it off

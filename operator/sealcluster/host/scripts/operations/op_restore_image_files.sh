@@ -11,16 +11,25 @@ restart_installers_of_plugins() {
 	done
 }
 
-# This comes first: once the files are back, nothing would tell a later attempt that it is still to do.
-if grep -q -F " $plugins/" in/list && [ -z "$(ls -A "$R$plugins" 2>/dev/null)" ]; then restart_installers_of_plugins; fi
+# restore <list>
+restore() {
+	while read -r part mode source target; do
+		if [ "$mode" = 0755 ] && { [ ! -s "$R$target" ] || [ -z "$(find -L "$R$target" -perm -u+x)" ]; }; then rm -f "$R$target"; fi
+		[ ! -e "$R$target" ] || continue
+		# The image's own function keeps the records by which its clean script removes the file, and sets the label for SELinux.
+		# shellcheck disable=SC2016 # bash expands them
+		(cd "$R$scripts" && bash -e -c '. ./files.sh; log() { :; }; STATE=$0; put "$@"' "$S/image" "$part" "$R$source" "$R$target" "$mode") </dev/null &&
+			sync "$R$target" || fail "restoring $target from $source failed: $(disk_usage "$R${target%/*}" 2>&1)"
+		printf 'restored %s\n' "$target"
+	done <"$1"
+}
 
-while read -r part mode source target; do
-	if [ "$mode" = 0755 ] && { [ ! -s "$R$target" ] || [ -z "$(find -L "$R$target" -perm -u+x)" ]; }; then rm -f "$R$target"; fi
-	[ ! -e "$R$target" ] || continue
-	# The image's own function keeps the records by which its clean script removes the file, and sets the label for SELinux.
-	# shellcheck disable=SC2016 # bash expands them
-	(cd "$R$scripts" && bash -e -c '. ./files.sh; log() { :; }; STATE=$0; put "$@"' "$S/image" "$part" "$R$source" "$R$target" "$mode") </dev/null &&
-		sync "$R$target" || fail "restoring $target from $source failed: $(disk_usage "$R${target%/*}" 2>&1)"
-	printf 'restored %s\n' "$target"
-done <in/list
+awk -v plugins=" $plugins/" '{ print >(index($0, plugins) ? "in/plugins" : "in/others") }' in/list
+# The runtime may be among the others, and no sandbox stops without it.
+[ ! -s in/others ] || restore in/others
+if [ -s in/plugins ]; then
+	# This comes first: once the plugins are back, nothing would tell a later attempt that it is still to do.
+	[ -n "$(ls -A "$R$plugins" 2>/dev/null)" ] || restart_installers_of_plugins
+	restore in/plugins
+fi
 ! grep -q -F ' /etc/systemd/' in/list || systemctl daemon-reload || fail "restoring units: systemctl daemon-reload failed"
