@@ -107,6 +107,18 @@ def test_files_that_pages_name_exist() -> None:
     assert len(found) > 10
 
 
+def test_the_walk_through_the_code_names_files_and_what_they_define() -> None:
+    package = ROOT / "operator/sealcluster"
+    walk = (DOCS / "architecture.md").read_text().split("## From an event to a job and the status")[1].split("\n## ")[0]
+    steps = [line for line in walk.splitlines() if re.match(r"\| \d+ ", line)]
+    assert len(steps) > 10
+    for step in steps:
+        quoted = re.findall(r"`(.+?)`", step)
+        sources = "".join((package / path).read_text() for path in quoted if "/" in path)
+        names = [name for text in quoted if "/" not in text for name in text.split(".")]
+        assert [name for name in names if not re.search(rf"\b{name}\b", sources)] == [], step
+
+
 def test_pages_that_the_product_and_the_chart_name_exist() -> None:
     files = [*(ROOT / "operator").rglob("*.py"), *(path for path in (ROOT / "charts").rglob("*") if path.is_file())]
     named = {name for path in files for name in re.findall(r"\bdocs/([\w-]+\.md)", path.read_text())}

@@ -69,3 +69,13 @@ def test_a_mistake_in_an_example_is_found(change: dict[str, Any]) -> None:
     bad = manifest(change["spec"])
     with pytest.raises((AssertionError, ValueError)):
         check_sealcluster(bad)
+
+
+def test_no_example_with_several_control_plane_hosts_has_a_single_registry_host() -> None:
+    """The role on one host turns the copies of the registry off, so that every pull depends on that host."""
+    specs = {where: parse(document).spec for where, document in SHOWN if kind_of(document) == "SealCluster"}
+    registries = {
+        where: sum("registry" in host.roles for host in spec.hosts) for where, spec in specs.items() if len(spec.control_plane()) > 1
+    }
+    assert len(registries) > 2
+    assert [where for where, count in registries.items() if count == 1] == []
