@@ -5,7 +5,7 @@
     SealError
     ├── TransientError      retried with backoff: lost connection, HTTP 5xx, a registry that does not answer
     │   ├── JobFailed       a job on a host ended with a non-zero exit code
-    │   ├── PortClosed      a machine answers, but nothing listens at its SSH port
+    │   ├── HostAnswers     a host cannot be observed, although its machine runs
     │   └── StateConflict   the state record was changed by another process: load it again and plan again
     ├── TerminalError       fails again with the same inputs: bad credentials, unsupported image, host of another cluster
     │   ├── LoginRefused    a BMC has refused the login
@@ -66,8 +66,8 @@ class JobFailed(TransientError):
     """
 
 
-class PortClosed(TransientError):
-    """The machine has refused the connection to its SSH port. So it runs."""
+class HostAnswers(TransientError):
+    """The host cannot be observed, but it has answered: it has refused or closed the connection, or is too slow. So it runs."""
 
 
 class StateConflict(TransientError):

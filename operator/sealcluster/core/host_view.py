@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
@@ -66,8 +65,10 @@ class HostView:
     bridge on the host."""
     node_stale_for: float = 0.0
     """Seconds for which its kubelet has certainly been silent; 0 unless its Node is stale."""
-    refuses_connections: bool = False
-    """True if the last observation failed because nothing listens at its SSH port."""
+    silent_for: float | None = None
+    """Seconds for which nothing has answered at its SSH port. None if something has, or if the port could not be tried."""
+    facts_age: float = 0.0
+    """Seconds since the observation of `facts` began."""
     outage: Outage | None = None
     """Its outage, unless that has ended."""
 
@@ -78,7 +79,7 @@ class HostView:
     @property
     def silent(self) -> bool:
         """True if nothing has answered at its SSH port. A refused login or connection is an answer."""
-        return self.error is not None and self.error.reason is Reason.HOST_UNREACHABLE and not self.refuses_connections
+        return self.silent_for is not None
 
     @property
     def roles(self) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sealcluster.api import (
+    POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     RETRY_ANNOTATION,
     TAKEN_BACK_ANNOTATION,
@@ -21,8 +22,14 @@ from sealcluster.core.state import StateRecord
 
 LOCAL_LOGIN = "cli"
 """Name of the Secret that the command line's login options fill."""
-OF_THE_OPERATOR = (RESTORE_ANNOTATION, RETRY_ANNOTATION, TAKEN_BACK_ANNOTATION, "kubectl.kubernetes.io/last-applied-configuration")
-"""Annotations that stay in the cluster. A restore that the operator has refused must not begin with the next command."""
+OF_THE_OPERATOR = (
+    POWER_ANNOTATION,
+    RESTORE_ANNOTATION,
+    RETRY_ANNOTATION,
+    TAKEN_BACK_ANNOTATION,
+    "kubectl.kubernetes.io/last-applied-configuration",
+)
+"""Annotations that stay in the cluster. A restore or a power cut that the operator has not begun must not begin with the next command."""
 
 Texts = Mapping[tuple[str, str], Mapping[str, str]]
 """Secrets and ConfigMaps of users by (kind, name)."""

@@ -285,7 +285,8 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         node_missing_for=now - observation.node_missing_since if observation.node_missing else 0.0,
         node_replaced=observation.node_replaced,
         node_stale_for=0.0 if observation.node_stale_since is None else now - observation.node_stale_since,
-        refuses_connections=observation.error is not None and observation.refuses_connections,
+        silent_for=None if observation.silent_since is None else now - observation.silent_since,
+        facts_age=now - observation.facts_at,
         outage=unless_ended(known.state.outages.get(name)),
     )
 

@@ -40,10 +40,12 @@ class Observation:
     """Start of the first failed observation in a row. Valid only beside `error`."""
     failed_at: float = 0.0
     """End of the last failed observation."""
-    refuses_connections: bool = False
-    """True if it failed because nothing listens at the SSH port. Valid only beside `error`."""
+    silent_since: float | None = None
+    """Start of the first observation in a row that got no answer at all."""
+    facts_at: float = 0.0
+    """Start of the observation that gave `facts`."""
     node_stale_since: float | None = None
-    """Since when the kubelet has certainly been silent; None unless its Node is stale."""
+    """Since when the kubelet has certainly been silent without a known cause; None unless its Node is stale."""
     node_missing: int = 0
     """Observations of the cluster's API in a row that found no Node of this joined host."""
     node_missing_since: float = 0.0

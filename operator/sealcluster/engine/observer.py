@@ -7,9 +7,9 @@ import logging
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from sealcluster.api import DeletionPolicy
+from sealcluster.api import DeletionPolicy, Host, Reason
 from sealcluster.core.api_server_files import check_text, is_on_hosts
-from sealcluster.core.errors import PortClosed, SealError, TerminalError, TransientError
+from sealcluster.core.errors import HostAnswers, SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
@@ -25,7 +25,7 @@ from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.observations import Observation
 from sealcluster.engine.observed_certificates import check_host_certificates
 from sealcluster.rules.missing_inputs import text_problems
-from sealcluster.rules.power.repair import failing_together
+from sealcluster.rules.power.repair import failing_together, is_excused
 from sealcluster.rules.rollout.refusals import has_refused, is_refusal
 
 log = logging.getLogger("sealcluster.engine")
@@ -280,7 +280,9 @@ class Observer(Knowledge):
         observation.facts = replace(facts, network_probe=None, pod_probe=None)
         observation.facts_from = (reach.address, reach.port)
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
+        observation.facts_at = now
         observation.error = None
+        observation.silent_since = None
         observation.failures = 0
         observation.retry_at = 0.0
         observation.track_pods(now)
@@ -312,8 +314,10 @@ class Observer(Knowledge):
         observation.retry_at = now + pause
         observation.failed_at = monotonic()
         spec = self.host_spec(name)
-        is_forwarded = spec is not None and bool(spec.forwarded)  # the router may be the one that refuses
-        observation.refuses_connections = isinstance(error, PortClosed) and error.host == name and not is_forwarded
+        if not _is_silence(error, name, spec):
+            observation.silent_since = None
+        elif observation.silent_since is None:
+            observation.silent_since = now
         remedy = remedy_for_swap(error, self.state, spec) or error.remedy
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = None
@@ -341,17 +345,25 @@ class Observer(Knowledge):
         self.api_observed = True
         for name, observation in self.observations.items():
             observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
-        if self.desired.spec.host_repair is not None and self._is_troubled():
-            self.troubled_at = monotonic()
+        if self.desired.spec.host_repair is not None:
+            self._postpone_repairs()
         if self.gates.watching and self.pki is not None:
             await self.gates.observe(self.workload(), facts)
         await self._observe_network_objects()
 
-    def _is_troubled(self) -> bool:
-        """Return True if the API is unreadable, or many hosts fail together."""
+    def _postpone_repairs(self) -> None:
+        """Let the wait for a repair begin anew while a silence may have another cause, so that hosts get the time to boot."""
+        now = monotonic()
         if not self.cluster.reachable:
-            return True
-        return any(node.stale for node in self.cluster.nodes.values()) and bool(failing_together(self.view({})))
+            self.troubled_at = now
+        if not any(node.stale for node in self.cluster.nodes.values()):
+            return
+        view = self.view({})
+        if failing_together(view):
+            self.troubled_at = now
+        for host in view.hosts.values():
+            if host.node_stale_for and is_excused(view, host):
+                self.observations[host.name].node_stale_since = now
 
     async def _observe_network_objects(self) -> None:
         """Read the pod network's objects if that is due, or if a person has asked for a retry.
@@ -375,6 +387,13 @@ class Observer(Knowledge):
     async def observe_backups(self) -> None:
         """Observe the S3 store."""
         await self.backup_store.observe(self.desired, self.state.cluster_id)
+
+
+def _is_silence(error: SealError, name: str, spec: Host | None) -> bool:
+    """Return True if the host's own port was tried, and nothing has answered. A jump host that is down proves nothing."""
+    is_forwarded = spec is not None and bool(spec.forwarded)  # the router may be the one that answers
+    has_answered = isinstance(error, HostAnswers) and not is_forwarded
+    return error.reason is Reason.HOST_UNREACHABLE and error.host == name and not has_answered
 
 
 def _with_observed_key(reach: HostTarget, observation: Observation) -> HostTarget:

@@ -7,7 +7,16 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, TypeVar
 
-from sealcluster.api import API_VERSION, KIND, TAKEN_BACK_ANNOTATION, DeletionPolicy, InvalidSealCluster, SealCluster, parse
+from sealcluster.api import (
+    API_VERSION,
+    KIND,
+    POWER_ANNOTATION,
+    TAKEN_BACK_ANNOTATION,
+    DeletionPolicy,
+    InvalidSealCluster,
+    SealCluster,
+    parse,
+)
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 from sealcluster.core.objects import field_at
@@ -64,7 +73,8 @@ class OwnRecords:
         """
         before = await self._read()
         if self._body is not None and not before.was_stopped:
-            mark = {"metadata": {"annotations": {TAKEN_BACK_ANNOTATION: self._holder}}}
+            # A request to switch a host that is still open would be served at the handover, whenever that is.
+            mark = {"metadata": {"annotations": {TAKEN_BACK_ANNOTATION: self._holder, POWER_ANNOTATION: None}}}
             await self._client.patch(SEALCLUSTERS, self._name, mark, OPERATOR_NAMESPACE)
         if before.state is not None and not before.was_stopped:
             await self._fence()

@@ -21,6 +21,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.names import CHECK_BMCS, POWER, REACHABLE_API_SERVER
 from sealcluster.rules.power import messages, outages, repair
 from sealcluster.rules.power.proof import current_record, is_check_due
+from sealcluster.rules.power.requests import is_urgent
 from sealcluster.rules.requests import requested
 
 SERVE = ActionType("serve", "accept or refuse the request to switch a host", Stops.NOTHING)
@@ -51,13 +52,13 @@ class PowerControl(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of each outage, and the beginning of at most one more."""
         found: list[Action | Problem] = []
-        for host in view.desired:
+        for host in view.hosts.values():
             if outages.needs_taint_removed(view, host):
                 found.append(self._action(UNTAINT, host, "it runs again"))
             if (outage := view.state.outages.get(host.name)) is not None:
                 found.extend(self._next_step(view, host, outage))
         found.extend(self._request(view) if requested(view, POWER_ANNOTATION) else self._repairs(view))
-        actions = tuple(each for each in found if isinstance(each, Action))
+        actions = tuple(each for each in found if isinstance(each, Action) and _is_possible(view, each))
         problems = tuple(each for each in found if isinstance(each, Problem))
         return PhasePlan(actions, problems)
 
@@ -108,14 +109,14 @@ class PowerControl(Phase):
         why = messages.describe(host.name, outage)
         objection = outages.reason_to_call_off(view, host, outage)
         if outage.orders:
-            has_stayed_on = host.facts is not None and self.key(host.name, AWAIT_OFF) in view.failures
-            if has_stayed_on and abs(view.now - outage.time) >= outages.OBEDIENCE:
+            lacks_bmc = host.spec is None or self.key(host.name, AWAIT_OFF) in view.failures
+            if lacks_bmc and host.facts is not None and abs(view.now - outage.time) >= outages.OBEDIENCE:
                 return self._action(CALL_OFF, host, "it still answers, and its BMC does not")
             return self._action(AWAIT_OFF, host, why)
         if objection:
             return self._action(CALL_OFF, host, objection)
         wait = outages.wait_before_switching_off(view, host, outage)
-        return self._action(SWITCH_OFF, host, why, wait, urgent=outages.is_urgent_for(view, outage))
+        return self._action(SWITCH_OFF, host, why, wait, urgent=is_urgent(view, outage.cause))
 
     def _freeing(self, view: ClusterView, host: HostView, outage: Outage) -> Action:
         why = messages.describe(host.name, outage)
@@ -146,6 +147,11 @@ class PowerControl(Phase):
             await context.executor.workload.return_node(action.host)
         else:
             await _go_on(Switching(context, view, action.host), action)
+
+
+def _is_possible(view: ClusterView, action: Action) -> bool:
+    """Return False for a step that needs the BMC of a host that has left the spec, and taken its entry with it."""
+    return action.type not in (SWITCH_OFF, AWAIT_OFF, FREE, SWITCH_ON) or view.hosts[action.host].spec is not None
 
 
 async def _begin_repair(context: Context, name: str) -> None:

@@ -19,7 +19,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import open_request, with_refusal
+from sealcluster.core.requests import open_request, with_refusal, with_served_digests
 from sealcluster.core.state import Refusal, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
@@ -96,8 +96,8 @@ def other_parts(view: ClusterView) -> dict[str, str]:
     }
     if all(reference in view.config_texts for reference in references):
         parts[_TEXTS] = _short_digest([view.config_texts[reference] for reference in references])
-    if state.power_request:
-        parts[_POWER] = _short_digest(state.power_request)
+    if served := state.served.get(POWER_ANNOTATION):
+        parts[_POWER] = served[-1]
     if view.pki is not None:
         parts |= key_parts(view.pki)
     return parts
@@ -208,13 +208,17 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
 
 
 def without_served_power_request(state: StateRecord, view: ClusterView, newer: Sequence[Generation]) -> StateRecord:
-    """Return the records with an open request to switch a host refused, if newer records have served one that these lack."""
-    value = open_request(state, view.annotations, POWER_ANNOTATION, view.now)
+    """Return the records with the latest request to switch a host served, if only newer records know it.
+
+    An open request is refused then, because it may be one before that.
+    """
     theirs = dict(newer[0].parts).get(_POWER) if newer else None
-    if not value or theirs in (None, _short_digest(state.power_request)):
+    if theirs is None or theirs in state.served.get(POWER_ANNOTATION, ()):
         return state
-    why = "newer records than these may have carried it out already; if it is still wanted, ask again"
-    return with_refusal(state, POWER_ANNOTATION, Refusal(value, why))
+    if value := open_request(state, view.annotations, POWER_ANNOTATION, view.now):
+        why = "newer records than these may have carried it out already; if it is still wanted, ask again"
+        state = with_refusal(state, POWER_ANNOTATION, Refusal(value, why))
+    return with_served_digests(state, POWER_ANNOTATION, theirs)
 
 
 def unrecorded_restore(view: ClusterView) -> tuple[str, str] | None:

@@ -12,6 +12,7 @@ from typing import cast
 
 import asyncssh
 
+from sealcluster.core.errors import HostAnswers, TransientError
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.core.redact import Redactor, decode_log
 from sealcluster.ssh.channel import STDERR_LIMIT, Channel, Clock, TooMuchOutput
@@ -157,6 +158,7 @@ class Connection:
     @asynccontextmanager
     async def open(self, script: str, *, within: float, doing: str, size: int | None = None) -> AsyncIterator[Channel]:
         """Start a script and yield its channel. `within` limits the total time, including the caller's block."""
+        channel: Channel | None = None
         with self.link.used():
             try:
                 async with asyncio.timeout(within), self._channels:
@@ -174,7 +176,8 @@ class Connection:
             except TooMuchOutput:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None
             except TimeoutError:
-                raise unreachable(self.name, self.where, f"{doing} did not finish within {within:g} s") from None
+                kind = HostAnswers if channel is not None and channel.started_at is not None else TransientError
+                raise unreachable(self.name, self.where, f"{doing} did not finish within {within:g} s", kind) from None
 
     @property
     def _needs_no_terminal(self) -> bool:

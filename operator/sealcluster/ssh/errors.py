@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 
@@ -9,7 +10,7 @@ import asyncssh
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import LOGIN_SECRET, SSH_USER, SUDO_SECRET, worded
-from sealcluster.core.errors import PortClosed, SealError, TerminalError, TransientError
+from sealcluster.core.errors import HostAnswers, SealError, TerminalError, TransientError
 from sealcluster.core.ports import Credentials
 
 LINK_ERRORS = (asyncssh.DisconnectError, asyncssh.ChannelOpenError, OSError, EOFError)
@@ -66,13 +67,16 @@ def login_failure(host: str, where: str, credentials: Credentials, error: Except
     if isinstance(error, TimeoutError):
         return unreachable(host, where, "connection timed out")
     if isinstance(error, asyncssh.ConnectionLost):
-        return unreachable(host, where, "connection closed during login")
-    if isinstance(error, ConnectionRefusedError):
-        return unreachable(host, where, "connection refused", PortClosed)
+        return unreachable(host, where, "connection closed during login", HostAnswers)
+    if isinstance(error, ConnectionRefusedError | ConnectionResetError):
+        return unreachable(host, where, os.strerror(error.errno or errno.ECONNRESET).lower(), HostAnswers)
+    if isinstance(error, asyncssh.ChannelOpenError) and "refused" in error.reason.lower():  # the jump host's word
+        return unreachable(host, where, str(error), HostAnswers)
     if isinstance(error, OSError):
         known = os.strerror(error.errno) if error.errno is not None and error.errno > 0 else ""  # asyncio's text repeats the address
         return unreachable(host, where, (known or error.strerror or str(error) or type(error).__name__).lower())
-    return unreachable(host, where, str(error) or type(error).__name__)
+    kind = HostAnswers if isinstance(error, asyncssh.DisconnectError) else TransientError
+    return unreachable(host, where, str(error) or type(error).__name__, kind)
 
 
 def forwarding_failure(host: str, where: str, error: Exception) -> SealError | ConnectionRefusedError:

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 import asyncssh
 
+from sealcluster.core.errors import HostAnswers
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.ssh.errors import login_failure, unreachable
 from sealcluster.ssh.host_keys import KeyWatcher, Trust, line_of
@@ -142,7 +143,7 @@ class Link:
             self.host_key = ""
             presented = watchers[-1].presented if watchers else None
             if isinstance(error, asyncssh.KeyExchangeFailed) and presented is None:
-                raise unreachable(self.name, self.where, str(error)) from error
+                raise unreachable(self.name, self.where, str(error), HostAnswers) from error
             raise trust.refusal(self.name, presented) from error
         except (asyncssh.Error, OSError, ValueError) as error:
             accepted = watchers[-1].accepted if watchers else None

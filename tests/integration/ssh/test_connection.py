@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import asyncssh
 import pytest
 
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.errors import HostAnswers, TerminalError, TransientError
 from sealcluster.core.ports import Credentials, HostKeyPolicy, HostTarget
 from sealcluster.ssh.channel import STDERR_LIMIT
 from sealcluster.ssh.pool import Pool
@@ -139,7 +139,7 @@ async def test_a_policy_that_no_longer_accepts_the_key_ends_a_live_connection(se
 
 async def test_a_closed_port_is_unreachable(server, pool):
     await server.stop()
-    with pytest.raises(TransientError) as caught:
+    with pytest.raises(HostAnswers) as caught:
         await say(pool.connection(target(server)))
     assert caught.value.reason == "HostUnreachable"
     assert f"127.0.0.1:{server.port}" in str(caught.value)
@@ -151,9 +151,24 @@ async def test_a_server_that_never_speaks_is_unreachable_in_time(limit):
         began = time.monotonic()
         with pytest.raises(TransientError) as caught:
             await say(pool.connection(HostTarget("h1", "127.0.0.1", silent.getsockname()[1], Credentials(password="x"), TOFU)))
-        assert caught.value.reason == "HostUnreachable"
+        assert (caught.value.reason, isinstance(caught.value, HostAnswers)) == ("HostUnreachable", False)
         limit(time.monotonic() - began, 5)
     await pool.close()
+
+
+async def test_a_host_that_is_slow_or_turns_the_connection_away_has_answered(server, pool):
+    connection = pool.connection(target(server))
+    await say(connection)
+    with pytest.raises(HostAnswers, match="did not finish"):
+        await connection.execute("sleep 30", within=2, doing="gathering facts")
+
+    def turn_away(_reader, writer):
+        writer.write(b"Exceeded MaxStartups\r\n")
+        writer.close()
+
+    async with await asyncio.start_server(turn_away, "127.0.0.1", 0) as busy:
+        with pytest.raises(HostAnswers):
+            await say(pool.connection(HostTarget("h2", *busy.sockets[0].getsockname(), Credentials(password="x"), TOFU)))
 
 
 async def test_a_link_that_breaks_in_a_command_is_no_success(server, pool):

@@ -163,7 +163,9 @@ def test_a_working_host_is_drained_before_its_power_is_cut_and_stays_off_with_a_
         await asyncio.sleep(900)
         assert (orders(sim), sim.kube.nodes["w1"].unschedulable) == ({"w1": [Power.OFF]}, True)
         (warning,) = power_warnings(sim.last.view)
-        assert warning.startswith("w1 is off; to switch it on: kubectl annotate") and warning.endswith("=on:w1")
+        assert warning.startswith("w1 is off, and its pods and volumes were freed; to switch it on: kubectl annotate") and warning.endswith(
+            "=on:w1"
+        )
         assert (await ask(sim, "on:w1")).state is RequestState.DONE
         await without_a_trace(sim)
         assert orders(sim) == {"w1": CYCLE}
@@ -200,6 +202,89 @@ def test_no_request_costs_the_quorum_but_a_cluster_that_is_down_may_be_cycled():
     with_proofs(with_bmcs(HIGHLY_AVAILABLE), scenario)
 
 
+def test_an_etcd_that_is_out_of_sight_is_not_down():
+    async def scenario(sim):
+        sim.model.network.cut.update({"m1", "m2", "m3"})
+        await sim.until(lambda r: all(host.silent for host in r.view.hosts.values()) and not r.view.cluster.reachable, 600)
+        assert (await ask(sim, "off:m1")).message.startswith("etcd would lose its quorum")
+
+    with_proofs(with_bmcs(HIGHLY_AVAILABLE), scenario)
+
+
+def test_a_budget_holds_while_the_host_answers_and_a_dead_cluster_is_cycled_without_a_drain():
+    async def scenario(sim):
+        sim.kube.blocked_evictions["m1"] = "a budget"
+        send(sim, "cycle:m1")
+        await asyncio.sleep(100)
+        sim.model.network.partitions |= {frozenset(("m1", other)) for other in ("m2", "m3")}
+        await asyncio.sleep(200)
+        sim.model.network.partitions.clear()
+        assert orders(sim) == {}
+        assert "; to withdraw that: " in next(power_warnings(sim.last.view))
+        for name in ("m1", "m2"):
+            sim.bmcs.freeze(name)
+        await sim.until(lambda _: orders(sim) == {"m1": CYCLE}, 600)
+
+    with_proofs(with_bmcs(HIGHLY_AVAILABLE, after=None), scenario)
+
+
+def test_a_host_that_is_switched_on_by_hand_or_was_never_off_is_taken_back():
+    async def scenario(sim):
+        await ask(sim, "off:w1")
+        sim.bmcs.of("w1").answers = False
+        send(sim, "on:w1")
+        await asyncio.sleep(200)
+        sim.model.power_on(sim.machine("w1"))
+        await without_a_trace(sim)
+
+        sim.kube.blocked_evictions["w2"] = "a budget"
+        send(sim, "cycle:w2")
+        await asyncio.sleep(60)
+        sim.model.network.cut.add("w2")
+        send(sim, "on:w2")
+        await sim.until(lambda r: r.view.state.outages["w2"].step == Step.BOOT)
+        sim.model.network.cut.clear()
+        await without_a_trace(sim)
+        assert orders(sim) == {"w1": [Power.OFF]}
+
+    with_proofs(with_bmcs(SMALL), scenario)
+
+
+def test_a_host_that_dies_in_its_maintenance_is_named_and_freed():
+    async def scenario(sim):
+        await _maintenance(sim)
+        await sim.settled()
+        api = add_database(sim, "w1")  # as a pod that its dead kubelet never ends
+        sim.bmcs.freeze("w1")
+        await sim.until(lambda r: any("it holds up the pods default/db-0" in text for text in power_warnings(r.view)), 300)
+        await ask(sim, "off:w1")
+        assert held_by(api, "w1", POD) == []
+
+    with_proofs(with_bmcs(SMALL), scenario)
+
+
+def test_a_host_that_leaves_the_spec_while_it_is_off_is_named_and_cleaned_when_it_boots():
+    async def scenario(sim):
+        await ask(sim, "off:w1")
+        sim.submit(with_bmcs(cluster("m1", "w2")))
+        await sim.until(lambda r: any("switch it on by hand" in text for text in power_warnings(r.view)), 300)
+        sim.model.power_on(sim.machine("w1"))
+        assert ((await sim.settled()).view.state.outages, sim.clean("w1")) == ({}, [])
+
+    with_proofs(with_bmcs(SMALL), scenario)
+
+
+def test_a_request_that_has_failed_never_reads_as_done():
+    async def scenario(sim):
+        sim.bmcs.of("w1").obeys = False
+        assert (await ask(sim, "off:w1")).message == "w1 was not switched off: its BMC still reports the power as On"
+        sim.submit(sim.desired.spec)
+        await without_a_trace(sim)
+        assert requests(sim.last.view) == ()
+
+    with_proofs(with_bmcs(SMALL), scenario)
+
+
 def test_a_bmc_that_says_on_contradicts_a_person():
     async def scenario(sim):
         api = add_database(sim, "w1")
@@ -223,6 +308,24 @@ def test_old_records_do_not_carry_a_request_out_again():
         sim.start()
         assert (await ask(sim, "cycle:w1")).message.startswith("newer records than these may have carried it out already")
         assert orders(sim) == {"w1": CYCLE}
+
+    with_proofs(with_bmcs(SMALL), scenario)
+
+
+def test_nor_one_that_was_refused_and_that_git_brings_only_later():
+    async def scenario(sim):
+        old, sim.workloads.failing = sim.management.state, True
+        assert (await ask(sim, "off:w1")).state is RequestState.REFUSED
+        sim.workloads.failing = False
+        await asyncio.sleep(120)
+        await sim.operators[-1].kill()
+        sim.management.state, sim.management.version = old, sim.management.version + 1
+        sim.submit(sim.desired.spec)
+        sim.start()
+        await sim.settled()
+        send(sim, "off:w1")
+        await asyncio.sleep(300)
+        assert orders(sim) == {}
 
     with_proofs(with_bmcs(SMALL), scenario)
 
@@ -361,6 +464,26 @@ def test_no_repair_begins(obstacle, text):
         assert (orders(sim), bool(told), all(text in message for message in told)) == ({}, bool(text), True)
 
     with_proofs(with_bmcs(SMALL), scenario)
+
+
+@pytest.mark.parametrize("cause", ["maintenance", "unplugged"])
+def test_a_host_that_a_person_has_just_switched_on_gets_the_whole_time_to_boot(cause):
+    async def scenario(sim):
+        spec, bmc = sim.desired.spec, sim.bmcs.of("w1")
+        if cause == "maintenance":
+            await _maintenance(sim)
+            await sim.settled()
+        bmc.answers = False
+        sim.model.power_off(sim.machine("w1"))
+        await asyncio.sleep(1800)
+        bmc.answers, bmc.hangs_at = True, sim.machine("w1").boots
+        if cause == "maintenance":
+            sim.submit(spec)
+        await asyncio.sleep(540)
+        assert orders(sim) == {}
+        await without_a_trace(sim)
+
+    with_proofs(with_bmcs(SMALL, after="10m"), scenario)
 
 
 def test_a_host_of_which_only_ssh_or_only_the_kubelet_is_silent_is_left_on():

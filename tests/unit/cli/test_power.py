@@ -53,7 +53,7 @@ def test_a_host_is_cycled_and_switched_off_and_on(managed, manager):  # noqa: F8
 
     assert power(here, "off 10.0.0.12 --yes --timeout 30m").code == 0
     assert power(here, "status w").out.split()[-1] == "Off"
-    assert "w is off; to switch it on" in here("status").out
+    assert "w is off, and its pods and volumes were freed; to switch it on" in here("status").out
     assert power(here, "on w --timeout 30m").code == 0
     assert here("retry --timeout 30m").code == 0
 
@@ -92,3 +92,28 @@ def test_a_host_that_is_off_is_freed_and_returns_without_another_command(managed
     here.pass_time(180)
     assert OUT_OF_SERVICE not in str(the_cluster(here).nodes["w"].taints)
     assert here("retry --timeout 30m").code == 0
+
+
+def test_a_request_ends_with_its_command_and_is_not_made_for_a_paused_cluster(managed):  # noqa: F811 - the fixture
+    here = managed("local")
+    assert add_worker_with_bmc(here).code == 0
+    the_cluster(here).blocked_evictions["w"] = "a budget"
+    assert power(here, "off w --yes --timeout 60m").code == 3
+    the_cluster(here).blocked_evictions.clear()
+    assert here("retry --timeout 30m").code == 0
+    here.change(lambda spec: spec.update(paused=True), "30m")
+    assert "default is paused" in power(here, "off w --yes").err
+    assert (here.environment.bmcs.of("b").orders, the_cluster(here).nodes["w"].unschedulable) == ([], False)
+
+
+def test_a_take_back_inherits_no_request_that_the_operator_has_not_served(managed):  # noqa: F811 - the fixture
+    here = managed("own")
+    assert add_worker_with_bmc(here).code == 0
+    here.kill_operator()
+    here.pass_time(120)
+    here.patch({"metadata": {"annotations": {"sealcluster.io/power": "off:w"}}})
+    assert here("take-back").code == 0
+    here.start_operator()
+    assert here("retry --timeout 30m").code == 0
+    here.pass_time(300)
+    assert here.environment.bmcs.of("b").orders == []

@@ -105,6 +105,8 @@ def _ask(manager: Manager, verb: Cause, hosts: list[str], wait: WaitOptions, eff
     names = tuple(str(host.name) for host in select_hosts(manager.cluster(), hosts=",".join(hosts)))
     if len(names) > 1 and verb is not Cause.IS_OFF:
         raise invalid_spec(f"selecting hosts: power {verb} takes one host, not {len(names)}", "switch one after the other")
+    if manager.cluster().spec.paused:
+        raise invalid_spec(f"asking for power {verb}: {manager.name} is paused", "set spec.paused to false first")
     listed = ", ".join(names)
     what = f"free the pods of {listed} in" if verb is Cause.IS_OFF else f"power {verb} {listed} of"
     if effect:

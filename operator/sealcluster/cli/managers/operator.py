@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 import typer
 
-from sealcluster.api import RETRY_ANNOTATION, Host, Reason, SealClusterStatus
+from sealcluster.api import POWER_ANNOTATION, RETRY_ANNOTATION, Host, Reason, SealClusterStatus
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
@@ -131,6 +131,9 @@ class RemoteOperator:
             text, is_done = power_result(request)
             print_message(text)
             return 0 if is_done else errors.BLOCKED
+        if is_ready(shown.status) and POWER_ANNOTATION in asked:
+            print_message("another request to switch a host has taken the place of this one", goes_on)
+            return errors.BLOCKED
         if is_ready(shown.status):
             count = len(shown.hosts)
             print_message(f"{self.name} {self.ready_words}: {count} node{'s' if count != 1 else ''}, Kubernetes {shown.status.version}")

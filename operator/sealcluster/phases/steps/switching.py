@@ -21,6 +21,7 @@ from sealcluster.phases.base import Context
 from sealcluster.phases.steps.lost_host import LONGEST_WAIT, POLL_SECONDS
 from sealcluster.rules.power import outages
 from sealcluster.rules.power.proof import reason_not_to_switch, systems_with
+from sealcluster.rules.power.repair import has_absent_bmc
 
 ORDERS = 4
 """Orders to cut the power after which an attempt is over. A busy BMC drops some, and so does an operator that is killed."""
@@ -78,7 +79,9 @@ class Switching:
 
         def refused(state: StateRecord) -> StateRecord:
             has_failed = outage.cause in (Cause.OFF, Cause.CYCLE) and state.power_request == outage.request
-            return with_refusal(state, POWER_ANNOTATION, Refusal(outage.request, note)) if has_failed else state
+            if not has_failed:
+                return state
+            return replace(with_refusal(state, POWER_ANNOTATION, Refusal(outage.request, note)), power_request="")
 
         await self._record(outage, refused)
 
@@ -90,7 +93,11 @@ class Switching:
     async def switch_off(self) -> None:
         """Order the BMC to cut the power while that is still right, and wait until it says Off."""
         since_order = abs(self._context.clock.now() - self._outage.time) if self._outage.orders else ORDER_INTERVAL
+        was_absent = self._outage.cause == Cause.REPAIR and has_absent_bmc(self._view, self._host)
         while (system := await own_system(self._context, self._view, self._host)).power != Power.OFF:
+            if was_absent:
+                await self.call_off("its BMC answers again, so it may be booting")
+                return
             is_obeying = bool(self._outage.orders) and system.power == POWERING_OFF
             is_order_due = self._outage.orders < ORDERS and since_order >= ORDER_INTERVAL and not is_obeying
             if is_order_due and await self._order_cut(system):
@@ -103,7 +110,7 @@ class Switching:
             self._context.progress("waiting for its BMC to report Off")
             await self._context.clock.sleep(POLL_SECONDS)
             since_order += POLL_SECONDS
-        await self.advance(outages.step_after_switching_off(self._view, self._host, self._outage))
+        await self.advance(outages.step_after_switching_off(self._view, self._outage))
 
     async def _order_cut(self, system: System) -> bool:
         """Order the cut if a new look at host and cluster allows it. Return True if it was ordered."""

@@ -63,15 +63,15 @@ def explained_error(view: ClusterView, host: HostView) -> Problem:
     """Return the problem of an unreachable host, with what it holds up and how to free that."""
     assert host.error is not None
     error, outage = host.error, host.outage
-    if not host.silent or host.leaving or view.deleting:
+    if host.leaving or view.deleting:
         return error
-    if outage is not None and outage.may_be_off and outage.step != Step.SWITCH_OFF:
+    if host.silent and outage is not None and outage.may_be_off and outage.step != Step.SWITCH_OFF:
         remedy = _how_to_switch_on(view, host) if outage.step == Step.OFF else "it returns by itself once it has booted"
         error = replace(error, message=describe(host.name, outage), remedy=remedy)
     held = view.cluster.held_up.get(host.name, HeldUp())
     if held == HeldUp():
         return error
-    needs_freeing = bool(held.pods) and (outage is None or outage.step != Step.FREE)
+    needs_freeing = host.silent and bool(held.pods) and (outage is None or outage.step != Step.FREE)
     remedy = "; or ".join(filter(None, (_how_to_free(view, host), error.remedy))) if needs_freeing else error.remedy
     return replace(error, message=f"{error.message}; {_held_text(held)}", remedy=remedy)
 
@@ -103,12 +103,25 @@ def unusable_bmcs(view: ClusterView) -> dict[str, str]:
     return found
 
 
+def _outage_warning(view: ClusterView, host: HostView, outage: Outage) -> str:
+    if host.spec is None and outage.may_be_off:
+        return (
+            f"{host.name} has left the spec after its power was cut: switch it on by hand so that it can be cleaned, or give it up as lost"
+        )
+    text = describe(host.name, outage)
+    if outage.step == Step.OFF:
+        return f"{text}; {_how_to_switch_on(view, host)}"
+    is_pending = outage.cause != Cause.REPAIR and not outage.may_be_off
+    return f"{text}; to withdraw that: {_command(view, Cause.ON, host)}" if is_pending else text
+
+
 def power_warnings(view: ClusterView) -> Iterator[str]:
     """Yield which hosts are being switched or are off, and which could not be repaired if they died."""
     for host in view.hosts.values():
         if host.outage is not None and host.outage.cause != Cause.IS_OFF:
-            remedy = f"; {_how_to_switch_on(view, host)}" if host.outage.step == Step.OFF else ""
-            yield describe(host.name, host.outage) + remedy
+            yield _outage_warning(view, host, host.outage)
+        elif host.maintenance and host.silent and (held := view.cluster.held_up.get(host.name, HeldUp())).pods:
+            yield f"{host.name} is dead in its maintenance; {_held_text(held)}; {_how_to_free(view, host)}"
     yield from unusable_bmcs(view).values()
     if view.spec.host_repair is None:
         return

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sealcluster.api import POWER_ANNOTATION
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Stops
 from sealcluster.core.ports.workload import OFF_FOR_NOW, OUT_OF_SERVICE
@@ -26,6 +27,9 @@ def reason_to_call_off(view: ClusterView, host: HostView, outage: Outage) -> str
         return "" if still_needs_repair(view, host) else "it no longer needs a repair, or may not have one"
     if outage.cause == Cause.ON:
         return "somebody has asked to switch it on"
+    asked = view.annotations.get(POWER_ANNOTATION)
+    if asked is None or (asked != outage.request and not view.by_operator):
+        return "the request was withdrawn" if view.by_operator else "the command that asked for it has ended"
     node = view.node(host)
     has_booted = host.facts is not None and host.facts.boot_id != outage.boot_id
     takes_pods = node is not None and node.ready and not outage.drains
@@ -34,24 +38,20 @@ def reason_to_call_off(view: ClusterView, host: HostView, outage: Outage) -> str
     return reason_not_to_switch(view, host)
 
 
-def is_urgent_for(view: ClusterView, outage: Outage) -> bool:
-    """Return True if the gate need not protect the quorum. A repair never takes that risk."""
-    return outage.cause != Cause.REPAIR and is_urgent(view)
-
-
 def wait_before_switching_off(view: ClusterView, host: HostView, outage: Outage) -> Wait | None:
     """Return what must happen before the power is cut; None if nothing must."""
     node = view.node(host)
-    has_pods = node is None or node.ready
-    if outage.drains and has_pods and not is_drained(host):
+    urgent = is_urgent(view, outage.cause)
+    cannot_be_drained = urgent or (host.silent and node is not None and node.stale)
+    if outage.drains and not cannot_be_drained and not is_drained(host):
         return waits.for_step("its drain", "maintenance", host.name)
     if is_own_host(view, host):
         return waits.for_time("the operator to move to another host", host.name)
-    return reason_not_to_disrupt(view, host, Stops.POWER, urgent=is_urgent_for(view, outage))
+    return reason_not_to_disrupt(view, host, Stops.POWER, urgent=urgent)
 
 
 def is_drained(host: HostView) -> bool:
-    """Return True if the host's pods were moved in order, so that none has to be freed."""
+    """Return True if the host was drained for its outage or its maintenance."""
     return host.entry is not None and host.entry.drained == MAINTENANCE
 
 
@@ -60,10 +60,10 @@ def step_after_freeing(outage: Outage) -> Step:
     return Step.OFF if outage.cause in (Cause.OFF, Cause.IS_OFF) else Step.SWITCH_ON
 
 
-def step_after_switching_off(view: ClusterView, host: HostView, outage: Outage) -> Step:
-    """Return the step that follows once the BMC says Off."""
+def step_after_switching_off(view: ClusterView, outage: Outage) -> Step:
+    """Return the step that follows once the BMC says Off. Even a drained host is freed: its kubelet may have died first."""
     lacks_api = not view.cluster.reachable and outage.cause != Cause.REPAIR
-    return step_after_freeing(outage) if is_drained(host) or lacks_api else Step.FREE
+    return step_after_freeing(outage) if lacks_api else Step.FREE
 
 
 def has_returned(view: ClusterView, host: HostView, outage: Outage) -> bool:
@@ -71,9 +71,10 @@ def has_returned(view: ClusterView, host: HostView, outage: Outage) -> bool:
     if outage.cause == Cause.IS_OFF:
         node = view.node(host)
         return host.facts is not None or (node is not None and node.ready)
-    if outage.step not in (Step.OFF, Step.BOOT):
+    if outage.step == Step.SWITCH_OFF or host.facts is None:
         return False
-    return host.facts is not None and host.facts.boot_id != outage.boot_id
+    is_newer = host.facts_age < abs(view.now - outage.time)
+    return is_newer and host.facts.boot_id != outage.boot_id
 
 
 def has_our_taint(view: ClusterView, host: HostView) -> bool:
@@ -87,7 +88,7 @@ def needs_taint_removed(view: ClusterView, host: HostView) -> bool:
     node = view.node(host)
     is_being_freed = host.outage is not None and host.outage.step == Step.FREE
     runs = host.facts is not None or (node is not None and node.ready)
-    return runs and not is_being_freed and has_our_taint(view, host)
+    return runs and not is_being_freed and not host.leaving and has_our_taint(view, host)
 
 
 def is_back_at_work(view: ClusterView, host: HostView) -> bool:

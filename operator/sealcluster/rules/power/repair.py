@@ -8,12 +8,15 @@ from sealcluster.core.objects import short_list
 from sealcluster.core.state import Outage, Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import reason_to_keep_quorum
+from sealcluster.rules.names import POWER
 from sealcluster.rules.power.proof import reason_not_to_switch
 
 BOOT_DEADLINE = 600.0
 """Seconds within which a host that was switched on must answer."""
 REPAIR_LASTS = 86400.0
 """Seconds after a repair in which a host gets no other. One that dies again so soon needs a person."""
+ABSENT_AFTER = 3
+"""Failures in a row after which a BMC counts as absent, and not just as busy."""
 HOSTS_PER_FAILURE = 10
 """If more than one host in so many fails, the cause is probably the network or the power supply, which no BMC mends."""
 
@@ -36,15 +39,31 @@ def is_own_host(view: ClusterView, host: HostView) -> bool:
     return bool(view.own_boot_id) and view.own_boot_id in boots
 
 
-def _is_repairable(view: ClusterView, host: HostView) -> bool:
-    """Return True for a dead host whose silence has no cause that we know, in a cluster whose spec asks for repairs."""
-    if view.spec.host_repair is None or not view.by_operator or not is_dead(view, host):
+def has_absent_bmc(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's BMC has failed for long before any order. When it returns, somebody has probably plugged the host in."""
+    if host.outage is None or host.outage.may_be_off:
         return False
+    failures = (each for each in view.failures.values() if (each.problem.phase, each.problem.host) == (POWER, host.name))
+    return any(failure.count >= ABSENT_AFTER for failure in failures)
+
+
+def is_excused(view: ClusterView, host: HostView) -> bool:
+    """Return True while the host may be off for a reason that we know, or may just have been switched on."""
+    return view.spec.paused or _has_other_plans(view, host) or has_absent_bmc(view, host)
+
+
+def _has_other_plans(view: ClusterView, host: HostView) -> bool:
     if host.entry is None or host.spec is None or host.leaving or host.maintenance:
-        return False
+        return True
     is_moving = bool(host.entry.moved_from) or host.wanted_ip != host.node_ip
     is_restored = view.state.restore.running or bool(view.state.rebuild)
-    return not (is_moving or is_restored or host.booting)
+    return is_moving or is_restored or host.booting
+
+
+def _is_repairable(view: ClusterView, host: HostView) -> bool:
+    """Return True for a dead host whose silence has no cause that we know, in a cluster whose spec asks for repairs."""
+    is_asked_for = view.spec.host_repair is not None and view.by_operator
+    return is_asked_for and is_dead(view, host) and not _has_other_plans(view, host)
 
 
 def _patience(view: ClusterView, host: HostView) -> float | None:
@@ -57,7 +76,7 @@ def _patience(view: ClusterView, host: HostView) -> float | None:
 def has_been_dead_for_long(view: ClusterView, host: HostView) -> bool:
     """Return True if the host has been silent for the set time. It then gets a repair, or people are told why not."""
     patience = _patience(view, host)
-    return patience is not None and min(host.unreachable_for, host.node_stale_for) >= patience
+    return patience is not None and min(host.silent_for or 0.0, host.node_stale_for) >= patience
 
 
 def seconds_until_repair(view: ClusterView, host: HostView) -> float | None:
@@ -65,7 +84,7 @@ def seconds_until_repair(view: ClusterView, host: HostView) -> float | None:
     patience = _patience(view, host)
     if patience is None:
         return None
-    return max(0.0, patience - min(host.unreachable_for, host.node_stale_for, view.calm_for))
+    return max(0.0, patience - min(host.silent_for or 0.0, host.node_stale_for, view.calm_for))
 
 
 def failing_together(view: ClusterView) -> list[str]:
@@ -98,7 +117,7 @@ def busy_host(view: ClusterView) -> HostView | None:
     for host in view.desired:
         outage = host.outage
         is_switched = outage is not None and outage.may_be_off and outage.step != Step.OFF and not is_overdue(view, outage)
-        is_next = outage is not None and outage.step == Step.SWITCH_OFF and not outage.drains
+        is_next = outage is not None and outage.step == Step.SWITCH_OFF and not outage.drains and not has_absent_bmc(view, host)
         if is_switched or is_next or host.booting:
             return host
     return None

@@ -26,7 +26,7 @@ def reason_to_refuse(view: ClusterView, request: PowerRequest) -> str:
         elif request.verb is Cause.ON:
             why = reason_not_to_switch(view, host) if host.outage is None or host.outage.may_be_off else ""
         else:
-            why = reason_not_to_switch(view, host) or _reason_to_stay_on(view, host)
+            why = reason_not_to_switch(view, host) or _reason_to_stay_on(view, host, request.verb)
         if why:
             return why
     return ""
@@ -34,7 +34,7 @@ def reason_to_refuse(view: ClusterView, request: PowerRequest) -> str:
 
 def reason_to_disbelieve(view: ClusterView, host: HostView) -> str:
     """Return why the pods of a host that is said to be off are not freed; empty if they are."""
-    if host.facts is not None or host.refuses_connections:
+    if host.facts is not None:
         return f"{host.name} is not off: it answers at its SSH port"
     if not host.silent:
         return f"{host.name} may be running: {host.error.message if host.error else 'it was not observed'}"
@@ -54,20 +54,23 @@ def awaits_stale_node(view: ClusterView, request: PowerRequest) -> bool:
     return any(node is not None and not node.stale for node in map(view.node, hosts))
 
 
-def is_urgent(view: ClusterView) -> bool:
-    """Return True if etcd is down already. A person's power cycle then costs nothing, and may be the repair."""
-    return not etcd_state(view).healthy
+def is_urgent(view: ClusterView, cause: str) -> bool:
+    """Return True for a person's power cycle while no member of etcd is seen to work. It may be the repair.
+
+    Nothing else takes that risk, because etcd may only be out of our sight.
+    """
+    return cause == Cause.CYCLE and not etcd_state(view).healthy
 
 
-def _reason_to_stay_on(view: ClusterView, host: HostView) -> str:
+def _reason_to_stay_on(view: ClusterView, host: HostView, verb: Cause) -> str:
     outage = host.outage
     if outage is not None and outage.step not in (Step.OFF, Step.SWITCH_OFF) and not is_overdue(view, outage):
         return f"{host.name} is being switched already"
     if is_own_host(view, host) and not view.inside:
         return f"SealCluster itself runs on {host.name}"
-    if not is_urgent(view) and (wait := reason_to_keep_quorum(view, host)):
+    if not is_urgent(view, verb) and (wait := reason_to_keep_quorum(view, host)):
         return f"etcd would lose its quorum, which needs {wait}"
-    if host.facts is not None and not view.cluster.reachable and not is_urgent(view):
+    if host.facts is not None and not view.cluster.reachable and not is_urgent(view, verb):
         return f"no API server answers, so {host.name} cannot be drained"
     return ""
 
@@ -83,7 +86,7 @@ def outage_for(view: ClusterView, host: HostView, verb: Cause, value: str) -> Ou
     if before.step == Step.SWITCH_OFF and before.orders:
         return outage  # the BMC may still obey
     node = view.node(host)
-    drains = before.drains or (node is not None and node.ready)
+    drains = before.drains or (node is not None and (node.ready or host.facts is not None))
     boot_id = host.facts.boot_id if host.facts is not None else ""
     return replace(outage, drains=drains, boot_id=boot_id).at(Step.SWITCH_OFF, view.now)
 
@@ -94,4 +97,5 @@ def _switching_on(view: ClusterView, host: HostView, outage: Outage) -> Outage:
     is_running = host.facts is not None and not outage.may_be_off
     if is_running or reason_not_to_switch(view, host):
         return replace(outage, note=f"{host.name} is not switched").at(Step.ENDED, view.now)
-    return outage.at(Step.SWITCH_ON, view.now)
+    boot_id = outage.boot_id if outage.may_be_off else ""  # a host that was never cut may return with the same boot
+    return replace(outage, boot_id=boot_id).at(Step.SWITCH_ON, view.now)
