@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from sealcluster.api import ClusterImage, SealClusterSpec
+from sealcluster.api.built_in import OPERATOR
 from sealcluster.cli.context import Context
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.builtin import KUBERNETES, is_built_in
@@ -34,13 +35,34 @@ class Choice:
     """The newest tested minor version that `--to` could lead to from here."""
     holding: Sequence[str] = ()
     """The add-ons that allow no later one."""
-    resumes: bool = False
-    """True if the items are those of an unfinished change."""
+    unexamined: SealError | None = None
+    """Why Kubernetes was not looked up. The other images can be upgraded all the same."""
+    unfinished: str = ""
+    """Why an earlier change comes first. The items are then those of that change."""
+    cause: str = ""
+    """What the status says of that change, with its remedy."""
+    newer: Mapping[str, Item] = field(default_factory=dict)
+    """What a search has found for the time after that change, by name."""
+    replaced: str = ""
+    """The refused reference of Kubernetes that gives way to the one of the items."""
+    warnings: Sequence[str] = ()
+    """On the age of the version of Kubernetes that the items lead to."""
 
     @property
     def changes(self) -> bool:
         """True if there is something to do."""
-        return self.resumes or any(item.changes for item in self.items)
+        return bool(self.unfinished or self.replaced) or any(item.changes for item in self.items)
+
+    @property
+    def failure(self) -> SealError | None:
+        """Why the command fails, if it does. What was not examined is never "nothing newer"."""
+        if self.error is not None or self.changes:
+            return self.error
+        unknown = ", ".join(item.name for item in self.items if item.unknown)
+        if self.unexamined is not None or not unknown:
+            return self.unexamined
+        remedy = "check that the source has the files that the table names, and can be reached"
+        return ImageNotFound(f"upgrading: {unknown} cannot be downloaded", remedy=remedy)
 
 
 @dataclass(frozen=True)
@@ -72,10 +94,10 @@ class Search:
         """Raises TerminalError if no source could meet `--to`."""
         if self.to is None:
             return
-        root, named = self._root(), releases.root_entry(self.spec)
+        root = self._root()
         if root is None:
-            why = releases.reason_to_leave(named, self.state) if named else f"no image is named {KUBERNETES}"
-            raise invalid_spec(f"reading --to: the image of Kubernetes is left alone, because {why}", "change its ref in the manifest")
+            why, remedy = self._reason_to_leave()
+            raise invalid_spec(f"reading --to: Kubernetes is left alone, because {why}", remedy)
         releases.refuse_backwards("reading --to", self.to, version_in(releases.floor(root, self.state)))
 
     def choose(self, tags: dict[str, str] | SealError | None) -> Choice:
@@ -88,13 +110,28 @@ class Search:
         root = releases.root_entry(self.spec)
         return root if root is not None and not releases.reason_to_leave(root, self.state) else None
 
+    def _reason_to_leave(self) -> tuple[str, str]:
+        """Returns why Kubernetes is not looked up, and how to upgrade it."""
+        by_hand = "find the newest version yourself, and change the ref of the root file system in the manifest"
+        if named := releases.root_entry(self.spec):
+            return releases.reason_to_leave(named, self.state), by_hand
+        if self.spec.adopt and not self.state.converted:
+            return "the cluster is adopted and not converted", "convert it to the built-in image first, as in docs/adoption.md"
+        return f"no image is named {KUBERNETES}", by_hand
+
+    def _without_kubernetes(self, items: Sequence[Item], source: Source) -> Choice:
+        why, remedy = self._reason_to_leave()
+        first, *others = items if releases.root_entry(self.spec) else (Item(KUBERNETES, "", ""), *items)
+        error = ImageNotFound(f"looking for a newer Kubernetes than {self.state.version or 'the present one'}: {why}", remedy=remedy)
+        return Choice([replace(first, note=f"not looked up: {why}", unknown=True), *others], source, unexamined=error)
+
     async def _choose(self, tags: dict[str, str] | SealError | None, lookup: Lookup) -> Choice:
         entries = [entry for entry in self.spec.images if is_built_in(entry.ref)]
         refs = {ref for entry in entries for ref in (entry.ref, releases.floor(entry, self.state))}
-        pins = {name: pins_of(name) for name in {ref.partition(":")[0] for ref in refs}}
+        pins = {name: pins_of(name) for name in {OPERATOR, *(ref.partition(":")[0] for ref in refs)}}
         known, root = Knowledge(lookup.source, pins, {ref: newest_recipe_for(ref) for ref in refs}), self._root()
         if root is None:
-            return Choice(await self._available("", known, lookup), lookup.source)
+            return self._without_kubernetes(await self._available("", known, lookup), lookup.source)
         series = self.to.series if self.to else minor(version_in(releases.floor(root, self.state)))
         source = lookup.source if tags is None else replace(lookup.source, name=_with_registry(root, lookup.source, bool(entries)))
         try:
@@ -105,7 +142,7 @@ class Search:
             return Choice([unchanged, *others], source, error)
         first, *others = await self._available(newest, known, lookup)
         if not newest:
-            first = replace(first, note=f"{lookup.source.name} has no {series}")
+            first = replace(first, note="; ".join(filter(None, (first.note, f"{lookup.source.name} has no {series}"))))
         outlook = releases.outlook(self.spec, self.state, version_in(first.next_ref), known)
         return Choice([first, *others], source, self._unmet(first), *outlook)
 
@@ -141,7 +178,7 @@ class Search:
 
     def _needs_download(self, item: Item) -> bool:
         record = self.state.images.get(item.name)
-        is_in_cluster = record is not None and (record.ref, record.recipe) == (item.next_ref, item.next_recipe)
+        is_in_cluster = record is not None and bool(record.digests) and (record.ref, record.recipe) == (item.next_ref, item.next_recipe)
         return is_built_in(item.next_ref) and not is_in_cluster
 
     def _unmet(self, item: Item) -> SealError | None:

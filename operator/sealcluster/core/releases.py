@@ -47,3 +47,5 @@ class Knowledge:
     """The newest revision that builds each release that the spec or the state record names."""
     lacking: Mapping[str, str] = field(default_factory=dict)
     """Why a release cannot be downloaded, by reference."""
+    older_operator: str = ""
+    """The version of the cluster's own operator, if that stays older than this package. It may lack any recipe that is not in use."""

@@ -44,15 +44,19 @@ def end_of_life(version: str) -> datetime | None:
 
 
 def age_warnings(view: ClusterView) -> Iterator[str]:
-    """Yield a warning if the minor version ends soon or has ended, and one if it is newer than tested.
+    """Return a warning if the minor version ends soon or has ended, and one if it is newer than tested.
 
     They concern the version at the end of an upgrade: a plan then shows what the upgrade leads to, and nobody is told to begin one that
     is under way.
     """
-    version = max(view.running_version, view.destination or view.version, key=version_numbers)
+    return warnings_for(max(view.running_version, view.destination or view.version, key=version_numbers), view.now)
+
+
+def warnings_for(version: str, now: float) -> Iterator[str]:
+    """Yield the same warnings for any version."""
     end = end_of_life(version)
     if end is not None:
-        yield from _end_warning(minor(version), end, view.now)
+        yield from _end_warning(minor(version), end, now)
     if version_numbers(version)[:2] > (1, NEWEST_MINOR):
         yield (
             f"Kubernetes {minor(version)} is newer than v1.{NEWEST_MINOR}, the newest minor version that this SealCluster was tested with: "

@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from sealcluster.api import ApplicationMode, ClusterImage, SealCluster, SealClusterSpec, SealClusterStatus
+from sealcluster.api import ApplicationMode, ClusterImage, SealCluster, SealClusterSpec
+from sealcluster.api.built_in import OPERATOR
 from sealcluster.core.builtin import CILIUM, KUBERNETES, is_built_in
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.images import VERSION, version_numbers
@@ -15,6 +16,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.upgrade_path import minor
 from sealcluster.render.kubeadm.inputs import NEWEST_MINOR
 from sealcluster.rules.add_ons.checks import supports
+from sealcluster.rules.self_management import operator_entry
 
 _OLDEST_BUILT_IN = 24
 _NUMBER = r"(?:0|[1-9][0-9]{0,3})"
@@ -138,30 +140,26 @@ def floor(entry: ClusterImage, state: StateRecord) -> str:
     return _newest([entry.ref, record.ref]) if record is not None and is_same_image else entry.ref
 
 
-def is_under_way(spec: SealClusterSpec, state: StateRecord, status: SealClusterStatus) -> bool:
-    """Return True if the hosts do not run the spec's Kubernetes yet, or wait for another update."""
-    root = root_entry(spec)
-    record = state.images.get(root.name) if root is not None else None
-    is_unseen = root is not None and record is not None and (record.ref != root.ref or root.recipe not in (None, record.recipe))
-    is_rolling = status.rollout is not None and status.rollout.updated < status.rollout.total
-    return not state.init.initialized or is_unseen or is_rolling or bool(state.upgrade_path)
+def bundled_releases(name: str, pins: Pins, source: Source) -> list[str]:
+    """Return the releases of an add-on in the bundles whose minor version and recipe this package knows."""
+    if name == OPERATOR:  # only its own release fits this package
+        return [ref for ref in pins.releases if ref in source.bundled]
+    minors = {*pins.constraints, *(version_numbers(ref)[:2] for ref in pins.releases)}
+    own = (ref for ref, recipe in source.bundled.items() if ref.startswith(f"{name}:") and recipe <= pins.recipe)
+    return [ref for ref in own if version_numbers(ref)[:2] in minors]
 
 
-def items_under_way(spec: SealClusterSpec, state: StateRecord) -> list[Item]:
-    """Return the items of a change that has begun: from what the control plane runs to what the spec names."""
-    items = []
-    for entry in _listed(spec):
-        latest = state.images.get(entry.name)
-        former = state.ran.images.get(entry.name, latest)
-        recipe = entry.recipe or (latest.recipe if latest is not None and latest.ref == entry.ref else 0)
-        items.append(Item(entry.name, former.ref if former else entry.ref, entry.ref, former.recipe if former else recipe, recipe))
-    return items
+def from_bundles(ref: str, kubernetes: str, pins: Pins, source: Source) -> str:
+    """Return the newest bundled release of an add-on that supports this Kubernetes; `ref` if there is none."""
+    found = bundled_releases(ref.partition(":")[0], pins, source)
+    return _newest([each for each in found if supports(pins.constraint(each), kubernetes)] or [ref])
 
 
 def propose(spec: SealClusterSpec, state: StateRecord, newest: str, known: Knowledge) -> list[Item]:
     """Return an item for Kubernetes and for each other built-in image. `newest` is the reference that was found for Kubernetes, if any."""
     root = root_entry(spec)
-    others = [entry for entry in _listed(spec) if entry is not root]
+    known = _with_operator(spec, state, version_in(newest) or state.version, known)
+    others = [entry for entry in listed(spec) if entry is not root]
     if root is None:
         return [_add_on(entry, state, state.version, known) for entry in others]
     item = _kubernetes(root, state, newest, known)
@@ -177,7 +175,8 @@ def propose(spec: SealClusterSpec, state: StateRecord, newest: str, known: Knowl
 
 def outlook(spec: SealClusterSpec, state: StateRecord, version: str, known: Knowledge) -> tuple[str, list[str]]:
     """Return the newest tested minor version after this one that the add-ons allow, and the add-ons that forbid a newer one."""
-    add_ons = [entry for entry in _listed(spec) if entry is not root_entry(spec) and not reason_to_leave(entry, state)]
+    add_ons = [entry for entry in listed(spec) if entry is not root_entry(spec) and not reason_to_leave(entry, state)]
+    known = _with_operator(spec, state, version, known)
     holding: list[str] = []
     for series in tested_series():
         if version_numbers(f"{series}.0") <= version_numbers(version):
@@ -195,10 +194,10 @@ def edits(spec: SealClusterSpec, items: Sequence[Item], source: Source) -> dict[
     A new reference brings the newest recipe by itself, or that of a bundle. So `recipe` is only added where it is needed.
     """
     found: dict[int, dict[str, str | int]] = {}
-    changed = {item.name: item for item in items if item.changes}
+    changed = {item.name: item for item in items}
     for place, entry in enumerate(spec.images):
         item = changed.get(entry.name)
-        if item is None:
+        if item is None or (not item.changes and item.next_ref == entry.ref):
             continue
         fields: dict[str, str | int] = {"ref": item.next_ref} if item.next_ref != entry.ref else {}
         follows_ref = bool(fields) and entry.recipe is None and source.bundled.get(item.next_ref, item.next_recipe) == item.next_recipe
@@ -221,7 +220,7 @@ def written_by(cluster: SealCluster) -> str:
     return next((tool for mark, tool in _OWNERS.items() if mark in marks), "")
 
 
-def _listed(spec: SealClusterSpec) -> list[ClusterImage]:
+def listed(spec: SealClusterSpec) -> list[ClusterImage]:
     """Return Kubernetes, then the other built-in images."""
     root = root_entry(spec)
     others = [entry for entry in spec.images if entry is not root and is_built_in(entry.ref)]
@@ -231,6 +230,24 @@ def _listed(spec: SealClusterSpec) -> list[ClusterImage]:
 def _newest(refs: Iterable[str]) -> str:
     """Return the reference of the latest version. Of equal ones, the first."""
     return max(refs, key=lambda ref: version_numbers(version_in(ref)))
+
+
+def _with_operator(spec: SealClusterSpec, state: StateRecord, kubernetes: str, known: Knowledge) -> Knowledge:
+    """Return the knowledge with the version of the cluster's own operator, if that cannot be brought up to this package."""
+    entry = operator_entry(spec)
+    if entry is None:
+        return known
+    version = version_in(_add_on(entry, state, kubernetes, known).next_ref if is_built_in(entry.ref) else entry.ref)
+    is_older = bool(version) and version_numbers(version) < version_numbers(_newest(known.pins[OPERATOR].releases))
+    return replace(known, older_operator=version if is_older else "")
+
+
+def _with_floor_named(item: Item, entry: ClusterImage, state: StateRecord) -> Item:
+    """Return the item with a note if the cluster is ahead of the entry, which is then that of a file."""
+    lowest = floor(entry, state)
+    if lowest == entry.ref:
+        return item
+    return replace(item, note="; ".join(filter(None, (f"the cluster has {version_in(lowest)}", item.note))))
 
 
 def _unchanged(entry: ClusterImage, state: StateRecord, note: str = "") -> Item:
@@ -246,8 +263,8 @@ def _kubernetes(entry: ClusterImage, state: StateRecord, newest: str, known: Kno
     ref = _newest([lowest, newest])
     item = _towards(entry, state, ref, known) if is_built_in(ref) else Item(entry.name, entry.ref, ref)
     if newest not in ("", ref) and not item.note:
-        return replace(item, note=f"the source names only the older {version_in(newest)}")
-    return item
+        item = replace(item, note=f"the source names only the older {version_in(newest)}")
+    return _with_floor_named(item, entry, state)
 
 
 def _add_on(entry: ClusterImage, state: StateRecord, kubernetes: str, known: Knowledge) -> Item:
@@ -255,10 +272,14 @@ def _add_on(entry: ClusterImage, state: StateRecord, kubernetes: str, known: Kno
         return _unchanged(entry, state, why)
     name, lowest = entry.ref.partition(":")[0], floor(entry, state)
     pins = known.pins[name]
-    newer = [ref for ref in pins.releases if version_numbers(ref) > version_numbers(lowest)]
+    bundled = bundled_releases(name, pins, known.source)
+    newer = [ref for ref in (*pins.releases, *bundled) if version_numbers(ref) > version_numbers(lowest)]
     reasons = {ref: _reason_against(lowest, ref, pins, kubernetes) for ref in newer}
+    if known.source.only_bundles:
+        reasons |= {ref: f"{version_in(ref)} is not in {known.source.name}" for ref in newer if ref not in bundled and not reasons[ref]}
     item = _towards(entry, state, _newest([lowest, *(ref for ref in newer if not reasons[ref])]), known)
-    return replace(item, note=item.note or reasons.get(_newest([lowest, *newer]), ""))
+    note = "; ".join(filter(None, (item.note, reasons.get(_newest([lowest, *newer])))))
+    return _with_floor_named(replace(item, note=note), entry, state)
 
 
 def _reason_against(current: str, ref: str, pins: Pins, kubernetes: str) -> str:
@@ -279,14 +300,22 @@ def _towards(entry: ClusterImage, state: StateRecord, ref: str, known: Knowledge
     newest = known.recipes.get(ref, known.pins[ref.partition(":")[0]].recipe)
     if ref == entry.ref and not 0 < now.recipe < max(newest, lowest):
         return now
-    if record is not None and ref == record.ref and newest <= record.recipe:  # only a file lags behind, and the cluster has all
-        return replace(now, next_ref=ref, next_recipe=lowest)
-    recipe = source.bundled.get(ref, 0) if source.only_bundles else newest
     what = version_in(ref) if ref != entry.ref else f"recipe {newest}"
     if ref in known.lacking:
         return replace(now, note=f"{what} cannot be downloaded: {known.lacking[ref]}", unknown=True)
+    is_in_cluster = record is not None and ref == record.ref
+    if record is not None and is_in_cluster and newest <= record.recipe:  # only a file lags behind, and the cluster has all
+        return replace(now, next_ref=ref, next_recipe=lowest)
+    recipe = source.bundled.get(ref, 0) if source.only_bundles else newest
     if not recipe or (ref == entry.ref and recipe <= lowest):
         return replace(now, note=f"{what} is not in {source.name}")
     if recipe < lowest:
         return replace(now, note=f"{what} can be had only with the older recipe {recipe}")
+    if known.older_operator and not ref.startswith(f"{OPERATOR}:"):
+        # Every recipe of Kubernetes builds later releases too, but the recipe of an add-on may list its releases.
+        can_keep_recipe = ref.startswith(f"{KUBERNETES}:") and (not source.only_bundles or lowest in (0, recipe))
+        if not can_keep_recipe and not is_in_cluster:
+            return replace(now, note=f"{what} waits for a newer operator than {known.older_operator}")
+        note = f"recipe {recipe} waits for a newer operator than {known.older_operator}" if 0 < lowest < recipe else ""
+        return replace(now, next_ref=ref, next_recipe=lowest, note=note)
     return replace(now, next_ref=ref, next_recipe=recipe)

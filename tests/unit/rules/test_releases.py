@@ -65,3 +65,21 @@ def test_a_bundle_gives_only_what_it_has_and_no_older_recipe():
     assert chosen(traefik, newer, source=Source("the bundle", {newer: 2}, only_bundles=True))[0] == {}
     beside_a_server = Source("both", {newer: 2})
     assert chosen(traefik, newer, source=beside_a_server)[0][0] == {"ref": newer, "recipe": 3}
+
+
+def test_a_bundle_gives_any_later_patch_of_a_known_minor_version():
+    for bundled, fields in (({"traefik:v3.7.14": 2}, "v3.7.14"), ({"traefik:v3.7.30": 2, "traefik:v3.8.0": 2}, "v3.7.30")):
+        source = Source("the bundle", bundled, only_bundles=True)
+        assert chosen({"ref": "traefik:v3.7.13"}, source=source)[0] == {1: {"ref": f"traefik:{fields}"}}
+    assert chosen({"ref": "traefik:v3.7.13"}, source=Source("the bundle", {"traefik:v3.7.30": 9}, only_bundles=True))[0] == {}
+
+
+def test_an_operator_that_stays_older_gets_no_new_recipe():
+    operator = ClusterImage(name="sealcluster", ref="sealcluster:v0.0.9", values={"selfManaged": {"enabled": True}})
+    images = (ClusterImage(name="kubernetes", ref=ROOT, recipe=2), ClusterImage(name="traefik", ref="traefik:v3.7.13"), operator)
+    spec, newer = SealClusterSpec.model_construct(images=images), "kubernetes:v1.34.9"
+    pins = PINS | {"sealcluster": Pins(1, {"sealcluster:v0.1.0": ""})}
+    items = propose(spec, StateRecord(""), newer, Knowledge(MIRROR, pins, {}, {"sealcluster:v0.1.0": "no base image"}))
+    assert edits(spec, items, MIRROR) == {0: {"ref": newer}}
+    assert [item.note for item in items[:2]] == [f"{what} waits for a newer operator than v0.0.9" for what in ("recipe 3", "v3.7.15")]
+    assert all(item.changes for item in propose(spec, StateRecord(""), newer, Knowledge(MIRROR, pins, {})))

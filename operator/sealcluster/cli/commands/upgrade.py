@@ -8,7 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from sealcluster.api import SealCluster
+from sealcluster.api import SealCluster, SealClusterSpec, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import emit, make_context, show
@@ -39,8 +39,10 @@ from sealcluster.core.releases import Source
 from sealcluster.core.state import StateRecord
 from sealcluster.read_only import ReadOnlyManagement
 from sealcluster.rules import releases
+from sealcluster.rules.end_of_life import warnings_for
 from sealcluster.rules.releases import Wanted
-from sealcluster.status.outcome import is_ready
+from sealcluster.rules.standing import Standing, shares_hosts, standing_of, with_wanted
+from sealcluster.status.outcome import cause_of, is_ready
 
 
 def upgrade(
@@ -74,9 +76,12 @@ def upgrade(
     if request is None:
         applied = manager.cluster()
         request = Request(applied, registries=registries, based_on=generation(applied))
+    else:
+        state = _floor_for_file(manager, request.cluster.spec, state)
     work = _Upgrade(manager, request, state, output.format)
-    choice = work.search(wanted) if file is not None else work.search_or_resume(wanted)
-    if output.format is Format.TEXT:
+    choice = work.search(request.cluster.spec, wanted) if file is not None else work.search_or_resume(wanted, check=check)
+    choice = work.with_warnings(choice)
+    if output.format is Format.TEXT and (choice.items or choice.unfinished):
         show(upgrade_table.lines(choice))
     if check or choice.error is not None or not choice.changes:
         work.report(choice)
@@ -98,15 +103,26 @@ async def _state(records: Management) -> StateRecord:
     return (await records.load_state())[0] or StateRecord("")
 
 
+def _floor_for_file(manager: Manager, spec: SealClusterSpec, state: StateRecord) -> StateRecord:
+    """Returns a record of what the file's cluster has or is about to get; an empty one if the records are another cluster's."""
+    if not state.inventory:
+        return StateRecord("")
+    if not shares_hosts(spec, state):
+        print_message(f"note: the cluster {manager.name} that is known here has none of the file's hosts, so its versions do not count")
+        return StateRecord("")
+    try:
+        return with_wanted(state, manager.cluster().spec)
+    except TerminalError as error:  # records can outlive their SealCluster
+        print_message(f"note: {error.message}; only the cluster's records count")
+        return state
+
+
 def _end(name: str, choice: Choice) -> None:
     """Ends a command that changes nothing, with a code that tells the result."""
-    if choice.error is not None:
-        raise choice.error
+    if choice.failure is not None:
+        raise choice.failure
     if choice.changes:
         raise typer.Exit(errors.DIFFERENT)
-    if unknown := [item.name for item in choice.items if item.unknown]:
-        remedy = "check that the source has the files that the table names, and can be reached"
-        raise TerminalError(f"upgrading {name}: {', '.join(unknown)} cannot be downloaded", reason=Reason.IMAGE_NOT_FOUND, remedy=remedy)
     print_message(f"found nothing to upgrade in {name}")
 
 
@@ -119,39 +135,54 @@ class _Upgrade:
     state: StateRecord
     output: Format
 
-    def search(self, to: Wanted | None) -> Choice:
-        """Looks for newer releases."""
-        spec = self.request.cluster.spec
+    def search(self, spec: SealClusterSpec, to: Wanted | None) -> Choice:
+        """Looks for newer releases than those of this spec."""
         search = Search(self.manager.context, self.manager.settings(self.request.registries), spec, self.state, to)
-        search.refuse_impossible()
 
         async def tags(records: Management) -> dict[str, str] | SealError:
             readable = ReadOnlyManagement(records, self.request.referenced)
             names = [str(secret.name) for secret in spec.pull_secret_refs]
             return await search.tags(readable, await readable.pull_auth(names) if names else PullAuth())
 
-        return search.choose(self.manager.with_records(tags) if search.registry_root() else None)
+        try:
+            search.refuse_impossible()
+            return search.choose(self.manager.with_records(tags) if search.registry_root() else None)
+        except SealError as error:  # scripts get a result for it too
+            return Choice((), Source(""), error)
 
-    def search_or_resume(self, to: Wanted | None) -> Choice:
+    def search_or_resume(self, to: Wanted | None, *, check: bool) -> Choice:
         """Returns the change that is under way, or else looks for a new one."""
         spec, status = self.request.cluster.spec, self.manager.status().status
-        unfinished = Choice(releases.items_under_way(spec, self.state), Source(""), resumes=True)
-        if releases.is_under_way(spec, self.state, status):
-            self._refuse_other_target(to)
-            return unfinished
-        choice = self.search(to)
-        has_work_left = not is_ready(status) and status.plan is not None and status.plan.total > 0
-        return unfinished if has_work_left and not choice.changes and choice.error is None else choice
+        standing, root = standing_of(spec, self.state, status), releases.root_entry(spec)
+        named = root.ref if root is not None else ""
+        asks_for_another = to is not None and not to.is_met_by(releases.version_in(named))
+        if not standing.unfinished or (asks_for_another and standing.can_be_overtaken):
+            choice = replace(self.search(standing.base, to), replaced=named if standing.base != spec else "")
+            has_work_left = not is_ready(status) and status.plan is not None and status.plan.total > 0
+            if has_work_left and not choice.changes and choice.error is None:
+                return _with_newer(self._unfinished(replace(standing, unfinished="the plan has steps left"), status), choice)
+            return choice
+        choice = self._unfinished(standing, status)
+        if check:  # the change itself has to go on without the sources
+            return _with_newer(choice, self.search(standing.base, None))
+        if not asks_for_another:
+            return choice
+        remedy = "finish that first, with the same command without --to, or as the status says"
+        text = f"reading --to: {self.manager.name} is not at rest, because {standing.unfinished}"
+        return replace(choice, error=TerminalError(text, reason=Reason.UPGRADE_NOT_SUPPORTED, remedy=remedy))
 
-    def _refuse_other_target(self, to: Wanted | None) -> None:
+    def _unfinished(self, standing: Standing, status: SealClusterStatus) -> Choice:
+        cause = None if is_ready(status) else cause_of(status)
+        says = f"{cause.reason}: {cause.message}" if cause is not None and cause.message else ""
+        way_out = "; --to can name another version instead" if standing.can_be_overtaken else ""
+        return Choice(standing.items, Source(""), unfinished=standing.unfinished + way_out, cause=says)
+
+    def with_warnings(self, choice: Choice) -> Choice:
+        """Returns the choice with the warnings on the age of the Kubernetes that it leads to."""
         root = releases.root_entry(self.request.cluster.spec)
-        version = releases.version_in(root.ref) if root is not None else ""
-        if to is not None and not to.is_met_by(version):
-            raise TerminalError(
-                f"reading --to: the hosts of {self.manager.name} are still being updated{f' for {version}' if version else ''}",
-                reason=Reason.UPGRADE_NOT_SUPPORTED,
-                remedy="finish that first, with the same command without --to",
-            )
+        refs = [item.next_ref for item in choice.items if root is not None and item.name == root.name]
+        version = (releases.version_in(refs[0]) if refs else "") or self.state.version
+        return replace(choice, warnings=list(warnings_for(version, self.manager.context.environment.now())))
 
     def report(self, choice: Choice, **more: Any) -> None:
         """Prints the result for scripts, if one is asked for."""
@@ -167,7 +198,7 @@ class _Upgrade:
     def apply(self, choice: Choice, wait: WaitOptions, *, yes: bool) -> None:
         """Shows the plan, asks, and has the manager carry it out."""
         cluster, name = self.request.cluster, self.manager.name
-        changes = {} if choice.resumes else releases.edits(cluster.spec, choice.items, choice.source)
+        changes = {} if choice.unfinished else releases.edits(cluster.spec, choice.items, choice.source)
         request = replace(self.request, cluster=releases.edited(cluster, changes))
         if changes:
             _refuse_file_owner(cluster)
@@ -176,14 +207,29 @@ class _Upgrade:
         self.report(choice, plan=plan.document)
         if self.output is Format.TEXT:
             show(["", *plan.lines])
-        if plan.blocked and not choice.resumes:
+        if plan.blocked and not choice.unfinished:
             print_message(f"upgrading {name}: the plan has problems, so nothing was changed")
             raise typer.Exit(errors.BLOCKED)
         if not yes and answer("Upgrade? [y/N]") not in ("y", "yes"):
             raise invalid_spec(f"upgrading {name}: not confirmed, so nothing was changed", "answer y, or pass --yes")
         if changes:
             print_message("note: if you keep the manifest in a file, bring that up to date afterwards: sealcluster upgrade -f FILE")
+            _tell_way_back(cluster.spec, choice)
         self.manager.upgrade(request, wait)
+
+
+def _with_newer(unfinished: Choice, found: Choice) -> Choice:
+    """Returns the unfinished change with what a search has found beyond it."""
+    items = found.items or [releases.Item(item.name, "", "", note="the look-up has failed", unknown=True) for item in unfinished.items]
+    return replace(unfinished, source=found.source, newer={item.name: item for item in items})
+
+
+def _tell_way_back(spec: SealClusterSpec, choice: Choice) -> None:
+    """Names the image of Kubernetes that the hosts keep. With the new recipe, the former reference would mean another one."""
+    root, item = releases.root_entry(spec), choice.items[0]
+    if root is not None and item.changes:
+        recipe = f" and recipe: {item.recipe}" if item.recipe not in (0, item.next_recipe) else ""
+        print_message(f"note: to roll back, set ref: {item.ref}{recipe} for {item.name} in spec.images")
 
 
 def _refuse_file_owner(cluster: SealCluster) -> None:

@@ -39,7 +39,7 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
                 f"note: {STANDARD} leaves out {_POLICIES}, which is for the built-in Flannel; other pod networks enforce policies"
             )
             names.remove(_POLICIES)
-        found |= {name: _release(name, _kubernetes_version(refs)) for name in names if name not in present}
+        found |= {name: _release(name, kubernetes_version(refs)) for name in names if name not in present}
     return list(found.values())
 
 
@@ -67,7 +67,7 @@ def _known(name: str) -> str:
     raise invalid_spec(f"reading --with: there is no add-on {name[:60]!a}", hint)
 
 
-def _kubernetes_version(refs: Sequence[str]) -> str:
+def kubernetes_version(refs: Sequence[str]) -> str:
     """Returns the version in the name of the root file system; empty if it has none. The command's own images come last."""
     roots = [ref for ref in refs if is_built_in_root(ref) or image_repository(ref).endswith("/kubernetes")]
     found = VERSION.search(roots[-1].partition("@")[0].rpartition(":")[2]) if roots else None
@@ -105,4 +105,4 @@ def _may_use_ipvs(spec: Document) -> bool:
     mode: str = spec.get("network", {}).get("proxyMode", "Auto")
     if mode != "Auto":
         return mode == "ipvs"
-    return version_numbers(_kubernetes_version([image["ref"] for image in spec["images"]])) < _FIRST_WITHOUT_IPVS
+    return version_numbers(kubernetes_version([image["ref"] for image in spec["images"]])) < _FIRST_WITHOUT_IPVS

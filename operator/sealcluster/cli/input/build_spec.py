@@ -7,14 +7,14 @@ manifest and applies it, so that a forgotten option never removes a host.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import Role
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.add_ons import add_on_refs, prepare_for_add_ons
+from sealcluster.cli.input.add_ons import add_on_refs, kubernetes_version, prepare_for_add_ons
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
 from sealcluster.cli.input.own_operator import add_operator
@@ -34,15 +34,19 @@ CREDENTIALS = LOCAL_LOGIN
 Document = dict[str, Any]
 
 
-def build(options: ClusterOptions, before: Mapping[str, Any] | None) -> Document:
-    """Returns the SealCluster as a document that is not validated yet. `before`: the manifest that was applied last, if any."""
+def build(options: ClusterOptions, before: Mapping[str, Any] | None, choose: Callable[[str, str], str] = lambda ref, _: ref) -> Document:
+    """Returns the SealCluster as a document that is not validated yet. `before`: the manifest that was applied last, if any.
+
+    `choose` gets each release that the command does not name itself, and the version of Kubernetes. It returns the release to take.
+    """
     spec: Document = dict(before["spec"]) if before else {}
     refuse_strays(options.images or (), [*(options.masters or ()), *(options.nodes or ())])
     refs, existing = [image_reference(text, options.transport) for text in options.images or ()], spec.get("images", [])
     network = Network.NONE if spec.get("adopt") and options.network is None else options.network  # it has its own
     known_refs = [image["ref"] for image in existing]
-    refs = with_pod_network(refs, network, known_refs)
-    add_ons = add_on_refs(options.add_ons or (), [*known_refs, *refs])
+    kubernetes = kubernetes_version([*known_refs, *refs])
+    refs = [ref if ref in refs else choose(ref, kubernetes) for ref in with_pod_network(refs, network, known_refs)]
+    add_ons = [choose(ref, kubernetes) for ref in add_on_refs(options.add_ons or (), [*known_refs, *refs])]
     spec["images"] = _images([*refs, *add_ons], existing)
     if options.self_managed:
         add_operator(spec)

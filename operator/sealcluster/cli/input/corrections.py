@@ -14,7 +14,7 @@ from sealcluster.api import Role, SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import build
-from sealcluster.cli.input.versions import lacks_root, with_version
+from sealcluster.cli.input.versions import lacks_root, release_chooser, with_version
 from sealcluster.cli.options import ClusterOptions, RegistryOptions
 from sealcluster.cli.state.records import Records, cluster_names, to_manifest
 from sealcluster.cli.state.settings import Settings
@@ -47,24 +47,27 @@ def draft(context: Context, options: ClusterOptions, registries: RegistryOptions
     _refuse_incomplete(options, records, exists=stored is not None)
     state, version = context.environment.run(records.management.load_state()) if stored is not None else (None, None)
 
-    def completed(given: ClusterOptions, *specs: Document, afresh: bool = False) -> ClusterOptions:
+    def settings(*, afresh: bool = False) -> Settings:
         known = Settings() if afresh else records.settings()
-        settings = known.updated(registries.insecure_registry, registries.registry_ca, registries.mirror)
+        return known.updated(registries.insecure_registry, registries.registry_ca, registries.mirror)
+
+    def completed(given: ClusterOptions, *specs: Document, afresh: bool = False) -> ClusterOptions:
         earlier = [image["ref"] for spec in specs for image in spec.get("images", ())]
         running = state.version if state is not None and state.init.initialized else ""
-        return replace(given, images=with_version(context, given, settings, earlier, running))
+        return replace(given, images=with_version(context, given, settings(afresh=afresh), earlier, running))
 
     if stored is None:
-        return Draft(build(completed(_with_root(options)), None), None, {})
+        return Draft(build(completed(_with_root(options)), None, release_chooser(context, settings())), None, {})
     manifest, before = to_manifest(stored), records.before_run(stored)
     if before is None:
-        return Draft(build(completed(options, manifest["spec"]), to_manifest(stored)), stored, manifest["spec"])
+        document = build(completed(options, manifest["spec"]), to_manifest(stored), release_chooser(context, settings()))
+        return Draft(document, stored, manifest["spec"])
     settled = settled_spec(manifest["spec"], before, state or StateRecord(""))
     is_new = not settled and _replaces_first_run(options, stored)
     afresh = is_new and bool(options.images)
     options = completed(_with_root(options) if is_new else options, manifest["spec"], settled, afresh=afresh)
     start = _with_hosts(settled, manifest["spec"], options) if settled else manifest["spec"]
-    document = build(options, None if is_new else {**manifest, "spec": start})
+    document = build(options, None if is_new else {**manifest, "spec": start}, release_chooser(context, settings(afresh=afresh)))
     places = {host["name"]: place for place, host in enumerate(manifest["spec"]["hosts"])}
     if not is_new:  # a host that is named again keeps its place, so that the same command changes nothing
         document["spec"]["hosts"].sort(key=lambda host: places.get(host["name"], len(places)))

@@ -1,25 +1,28 @@
-"""Gives `run` and `gen` the full version of Kubernetes, if the command names none or only a minor one."""
+"""Gives `run` and `gen` the versions that the command leaves open: that of Kubernetes, and those of add-ons in bundles."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from sealcluster.api.built_in import add_on_name
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.add_ons import add_on_names
+from sealcluster.cli.input.image_names import image_repository
 from sealcluster.cli.input.pod_network import Network
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.builtin import CILIUM, KUBERNETES, is_built_in, is_chart
 from sealcluster.core.errors import SealError, invalid_spec
-from sealcluster.core.releases import Pins
+from sealcluster.core.images import version_numbers
+from sealcluster.core.releases import Pins, Source
 from sealcluster.core.upgrade_path import minor
 from sealcluster.images.builtin.lookup import pins_of
 from sealcluster.images.errors import ImageNotFound
-from sealcluster.rules.releases import Wanted, objectors, open_series, refuse_backwards, tested_series, version_in
+from sealcluster.images.mirror import Mirror
+from sealcluster.rules.releases import Wanted, from_bundles, objectors, open_series, refuse_backwards, tested_series, version_in
 
 if TYPE_CHECKING:
     from sealcluster.images.builtin.lookup import Lookup
@@ -36,6 +39,31 @@ def leaves_version_open(options: ClusterOptions) -> bool:
     """Returns True if the command may have to look up the version."""
     images = options.images or ()
     return lacks_root(images) or any(open_series(ref) is not None for ref in images)
+
+
+def has_only_bundles(settings: Settings) -> bool:
+    """Returns True if bundles are the only source, so that they decide the releases of add-ons."""
+    mirror = Mirror.parse(settings.mirror) if settings.mirror else Mirror.from_environment()
+    return bool(mirror.archives) and mirror.only_archives
+
+
+def release_chooser(context: Context, settings: Settings) -> Callable[[str, str], str]:
+    """Returns a function from the release of an add-on that this package names, and the version of Kubernetes, to the one to take."""
+
+    async def source_of(lookup: Lookup) -> Source:
+        return lookup.source
+
+    @cache
+    def source() -> Source:
+        return context.environment.look_up(context.common.root, settings, (), source_of)
+
+    def choose(ref: str, kubernetes: str) -> str:
+        found = from_bundles(ref, kubernetes, pins_of(ref.partition(":")[0]), source()) if has_only_bundles(settings) else ref
+        if found != ref:
+            print_message(f"using {found}, according to {source().name}")
+        return found
+
+    return choose
 
 
 def with_version(context: Context, options: ClusterOptions, settings: Settings, earlier: Sequence[str], running: str) -> list[str]:
@@ -62,12 +90,24 @@ def _version(context: Context, options: ClusterOptions, settings: Settings, seri
         raise invalid_spec(f"reading the arguments: the cluster runs Kubernetes {running} from an image that is not built in", _IN_FULL)
     if running:
         refuse_backwards("reading the arguments", Wanted(series), running)
+        _refuse_rollback(series, earlier)
     with context.spinner("looking up the version of Kubernetes"):
         found, note = context.environment.look_up(context.common.root, settings, (), partial(_find, series, add_ons, pins))
     if running:
         refuse_backwards("reading the newest release at the source", Wanted(series, found), running)
     print_message(note)
     return found
+
+
+def _refuse_rollback(series: str, earlier: Sequence[str]) -> None:
+    """Raises TerminalError if a look-up would take back an upgrade that has begun or waits."""
+    versions = [version_in(ref) for ref in earlier if image_repository(ref).rpartition("/")[2] == KUBERNETES]
+    wanted = versions[-1] if versions else ""  # a later manifest may only have the mistake of an unfinished `run`
+    if version_numbers(wanted)[:2] > version_numbers(f"{series}.0")[:2]:
+        raise invalid_spec(
+            f"reading the arguments: {series} is older than {wanted}, to which the cluster is being upgraded",
+            f"to go on, name {KUBERNETES}:{minor(wanted)}; to roll back, {_IN_FULL}",
+        )
 
 
 def _chosen_add_ons(options: ClusterOptions) -> list[str]:
