@@ -100,8 +100,7 @@ def _step(action: Action) -> list[str]:
 
 def _problem(problem: Problem) -> list[str]:
     remedy = [f"    remedy: {problem.remedy}"] if problem.remedy else []
-    where = "" if problem.host in problem.message else f" ({problem.host})"
-    return [f"  {'!' if problem.terminal else '~'} {problem.reason}: {problem.message}{where}", *remedy]
+    return [f"  {'!' if problem.terminal else '~'} {problem.reason}: {problem.message}", *remedy]
 
 
 def reported_lines(name: str, status: SealClusterStatus) -> list[str]:
