@@ -26,7 +26,7 @@ def test_the_pod_is_ended_while_ssh_answers_and_the_node_stays_ready(managed):
     here.ready(seconds=1200)
     cluster = here.cluster()
     total = int(worker.exec("grep MemTotal /proc/meminfo").stdout.split()[1]) << 10
-    assert total - int(worker.exec(PODS_LIMIT).stdout) == 256 << 20
+    assert total - int(worker.exec(PODS_LIMIT).stdout) == 512 << 20
 
     def ready_since():
         (ready,) = (each for each in cluster.get("node", "v1")["status"]["conditions"] if each["type"] == "Ready")
@@ -44,6 +44,9 @@ def test_the_pod_is_ended_while_ssh_answers_and_the_node_stays_ready(managed):
         status = cluster.get("pod", "greedy")["status"]
         return status if status["phase"] == "Failed" else None
 
+    began = time.monotonic()
+    available = worker.ssh("grep MemAvailable /proc/meminfo").stdout
+    print(f"before: a login takes {time.monotonic() - began:.1f} s; {available!r} of {total >> 10} kB")  # noqa: T201 - for people
     start_pod(cluster, "greedy", "v1", TAKE_ALL)
     status = wait_for("the pod to be ended", has_ended, 600, every=1)
     cause = status.get("reason") or status["containerStatuses"][0]["state"]["terminated"]["reason"]

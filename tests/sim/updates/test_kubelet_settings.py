@@ -254,7 +254,7 @@ def test_settings_of_a_host_are_refused_before_v1_30_and_the_smallest_reservatio
     async def scenario(sim):
         push(sim, "v1.29.4")
         await sim.settled()
-        assert setting(sim, "kubeReserved") == {name: {"cpu": "100m", "memory": "256Mi"} for name in NAMES}
+        assert setting(sim, "kubeReserved") == {name: {"cpu": "100m", "memory": "512Mi"} for name in NAMES}
         sim.work()
         sim.submit(cluster(version="v1.29.4", names=(*NAMES, "w3"), w1={"maxPods": 5}, w3={"maxPods": 5}))
         await asyncio.sleep(5 * MINUTE)
@@ -336,6 +336,6 @@ def test_after_the_upgrade_to_v1_30_a_host_gets_the_reservation_for_its_size_onl
         await sim.apply(cluster({"containerLogMaxFiles": 7}, "v1.30.3", w1={"maxPods": 50}))
         assert taken[len(NAMES) :] == ["drain w1", "configure w1"]
         memory = {name: reserved["memory"] for name, reserved in setting(sim, "kubeReserved").items()}
-        assert memory == {"m1": "256Mi", "w1": "832Mi", "w2": "256Mi"}
+        assert memory == {"m1": "512Mi", "w1": "832Mi", "w2": "512Mi"}
 
     simulate(cluster(version="v1.29.4"), scenario)

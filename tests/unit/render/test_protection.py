@@ -15,7 +15,7 @@ def kubelet(**inputs):
 
 @pytest.mark.parametrize(
     ("memory_mib", "cpus", "reserved"),
-    [(900, 1, ("100m", "256Mi")), (7900, 8, ("140m", "768Mi")), (7940, 8, ("140m", "768Mi")), (1 << 20, 128, ("400m", "1472Mi"))],
+    [(900, 1, ("100m", "512Mi")), (7900, 8, ("140m", "768Mi")), (7940, 8, ("140m", "768Mi")), (1 << 20, 128, ("400m", "1472Mi"))],
 )
 def test_the_reservation_grows_with_the_host_within_limits(memory_mib, cpus, reserved):
     assert tuple(reservation(memory_mib, cpus).values()) == reserved

@@ -12,7 +12,8 @@ from typing import Any
 from sealcluster.render.kubeadm.inputs import ClusterInputs, Document
 from sealcluster.render.kubeadm.merge import merge
 
-_LEAST_MIB = 256
+_LEAST_MIB = 512
+"""With a few pods, the kubelet, the runtime and sshd take over 200 MiB, and the kernel about 100. With less, a full host thrashes."""
 _MOST_MIB = 1472
 """What the kubelet and the container runtime need for 110 pods."""
 _STEP_MIB = 64
