@@ -1,5 +1,12 @@
 """Watches for false alarms about the pod network."""
 
+import json
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from labkit.cluster import Cluster
 from labkit.product import Managed
 
 
@@ -8,3 +15,24 @@ def is_ready_without_alarm(here: Managed, name: str = "ha") -> bool:
     network = here.condition("NetworkHealthy", name)
     assert network.get("reason") != "NetworkUnhealthy", network["message"]
     return here.is_ready(name)
+
+
+@contextmanager
+def network_conditions(kubeconfig: Path) -> Iterator[list[dict[str, str]]]:
+    """Reads NetworkHealthy of a self-managed cluster every few seconds, whenever it can be read, and yields the growing list."""
+    seen: list[dict[str, str]] = []
+    ended = threading.Event()
+
+    def read() -> None:
+        while not ended.wait(5):
+            text = Cluster(kubeconfig).kubectl("get", "sealclusters", "-A", "-o", "json", "--request-timeout=5s", check=False)
+            for item in json.loads(text or "{}").get("items", ()):
+                seen.extend(each for each in item.get("status", {}).get("conditions", ()) if each["type"] == "NetworkHealthy")
+
+    reader = threading.Thread(target=read)
+    reader.start()
+    try:
+        yield seen
+    finally:
+        ended.set()
+        reader.join()

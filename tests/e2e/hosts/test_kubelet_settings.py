@@ -91,7 +91,7 @@ def test_each_host_has_its_own_settings_and_a_reservation_for_its_size(here):
     assert "maxPods" not in stored_settings(here), "the first host's settings are its own"
     for node in here.cluster().get("nodes")["items"]:
         capacity, allocatable = (int(node["status"][part]["memory"].removesuffix("Ki")) >> 10 for part in ("capacity", "allocatable"))
-        assert capacity - allocatable - 100 == pytest.approx(min(max(capacity / 10, 256), 1472), abs=33)
+        assert capacity - allocatable - 100 == pytest.approx(min(max(capacity / 10, 512), 1472), abs=33)
         assert node["status"]["allocatable"]["cpu"].endswith("m")
 
 

@@ -21,6 +21,7 @@ from labkit.docs import blocks
 from labkit.kubelets import running_settings
 from labkit.life import CONTROL_PLANE, MACHINES, WORKERS, kept_lab, life_in
 from labkit.manifests import ROOT
+from labkit.network import network_conditions
 from labkit.product import wait_for
 from labkit.self_managed import OWN
 from sealab.mirror import FLANNEL
@@ -55,8 +56,14 @@ def failures_of_other_files(request):
     return request.session.testsfailed
 
 
+@pytest.fixture(scope="module")
+def network_history(shared_life):
+    with network_conditions(shared_life.cluster.kubeconfig) as seen:
+        yield seen
+
+
 @pytest.fixture
-def life(shared_life, failures_of_other_files, request):
+def life(shared_life, failures_of_other_files, network_history, request):
     if request.session.testsfailed > failures_of_other_files:
         pytest.fail("an earlier stage has failed, so the cluster is left as it is", pytrace=False)
     return shared_life
@@ -340,3 +347,11 @@ def test_reset_leaves_nothing_but_the_data(life):
     reset(life)
     assert_clean(bare, pictures(life), Intended(f"files {VOLUMES}*", "cleaning never deletes the data of volumes"))
     assert rows - {row for name in WORKERS for row in rows_on_disk(life.machines[name])} == set()
+
+
+def test_no_stage_has_raised_an_alarm_about_the_network(life, network_history):
+    if not network_history:
+        need_cluster(life)
+        wait_for("a reading of the status", lambda: network_history, 60)
+    print(f"{len(network_history)} readings")  # noqa: T201 - for people
+    assert {(each["lastTransitionTime"], each["message"]) for each in network_history if each["reason"] == "NetworkUnhealthy"} == set()
