@@ -2,7 +2,6 @@
 
 import subprocess
 import sys
-import zipfile
 from pathlib import Path
 
 from labkit.manifests import ROOT
@@ -42,9 +41,8 @@ def unpack_with_python(folder: Path) -> None:
     """Writes the command `sealcluster` into a new folder, with all that it needs on a lab machine. Those have no pip, and only a part of Python."""
     (folder / "python").mkdir(parents=True)
     debian_python.write(folder / "python", "amd64")
-    for wheel in (build(folder / "dist"), *wheels.pinned("amd64")):
-        with zipfile.ZipFile(wheel) as archive:
-            archive.extractall(folder / "packages")
+    pip = [sys.executable, "-I", "-m", "pip", "install", "--quiet", "--no-index", "--no-compile", "--no-deps"]
+    run(*pip, "--target", str(folder / "packages"), str(build(folder / "dist")), *map(str, wheels.pinned("amd64")), timeout=900)
     (folder / "sealcluster").write_text(_STARTER)
     (folder / "sealcluster").chmod(0o755)
 

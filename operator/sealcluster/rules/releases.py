@@ -292,6 +292,11 @@ def _reason_against(current: str, ref: str, pins: Pins, kubernetes: str) -> str:
     return ""
 
 
+def _waiting_recipe(newest: int, kept: int, known: Knowledge) -> str:
+    """Return the note for an image that keeps its recipe because the operator is old; empty if there is no newer recipe."""
+    return f"recipe {newest} waits for a newer operator than {known.older_operator}" if 0 < kept < newest else ""
+
+
 def _towards(entry: ClusterImage, state: StateRecord, ref: str, known: Knowledge) -> Item:
     """Return the item that leads a built-in image to this release and its newest recipe, as far as the source has them."""
     now, source = _unchanged(entry, state), known.source
@@ -316,6 +321,5 @@ def _towards(entry: ClusterImage, state: StateRecord, ref: str, known: Knowledge
         can_keep_recipe = ref.startswith(f"{KUBERNETES}:") and (not source.only_bundles or lowest in (0, recipe))
         if not can_keep_recipe and not is_in_cluster:
             return replace(now, note=f"{what} waits for a newer operator than {known.older_operator}")
-        note = f"recipe {recipe} waits for a newer operator than {known.older_operator}" if 0 < lowest < recipe else ""
-        return replace(now, next_ref=ref, next_recipe=lowest, note=note)
+        return replace(now, next_ref=ref, next_recipe=lowest, note=_waiting_recipe(recipe, lowest, known))
     return replace(now, next_ref=ref, next_recipe=recipe)
