@@ -13,7 +13,7 @@ from sealcluster.render.kubeadm.inputs import ClusterInputs, Document
 from sealcluster.render.kubeadm.merge import merge
 
 _LEAST_MIB = 512
-"""With a few pods, the kubelet, the runtime and sshd take over 200 MiB, and the kernel about 100. With less, a full host thrashes."""
+"""A small worker needs about 360 MiB beside its pods. With less, a greedy pod makes the whole host thrash."""
 _MOST_MIB = 1472
 """What the kubelet and the container runtime need for 110 pods."""
 _STEP_MIB = 64
