@@ -27,7 +27,7 @@ from simulator.simulation import Simulation
 
 KINDS = (
     *("password", "key", "passphrase", "sudo", "host", "bastion", "pull", "registry", "mirror", "s3-id", "s3-key", "config", "values"),
-    *("authentication", "audit", "admission", "variable", "proxy"),
+    *("authentication", "audit", "admission", "variable", "proxy", "bmc"),
 )
 WORDS = {kind: f"c4n{hashlib.sha256(kind.encode()).hexdigest()[:17]}" for kind in KINDS}
 _TELLING = 10
@@ -38,7 +38,7 @@ def _base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-LOGINS = {f"{kind} in base64": _base64(f"user:{WORDS[kind]}") for kind in ("pull", "registry", "mirror", "proxy")}
+LOGINS = {f"{kind} in base64": _base64(f"user:{WORDS[kind]}") for kind in ("pull", "registry", "mirror", "proxy", "bmc")}
 _CERTIFICATE = "-----BEGIN CERTIFICATE-----\nTUlJQg==\n-----END CERTIFICATE-----\n"
 _PRIVATE_KEY = f"-----BEGIN OPENSSH PRIVATE KEY-----\n{WORDS['key']}\n-----END OPENSSH PRIVATE KEY-----\n"
 SECRETS = {
@@ -53,6 +53,7 @@ SECRETS = {
     "pull": {".dockerconfigjson": json.dumps({"auths": {"registry.example": {"auth": LOGINS["pull in base64"]}}})},
     "registry": {"username": "user", "password": WORDS["registry"]},
     "mirror": {"username": "user", "password": WORDS["mirror"]},
+    "bmc": {"username": "user", "password": WORDS["bmc"]},
     "s3": {"AWS_ACCESS_KEY_ID": WORDS["s3-id"], "AWS_SECRET_ACCESS_KEY": WORDS["s3-key"] + "\n"},
     "config": {"text": f'[plugin]\nlicence = "{WORDS["config"]}"\n'},
     "values": {"text": f"mail: {{login: {WORDS['values']}}}"},
@@ -78,6 +79,8 @@ def with_secrets(spec: SealClusterSpec) -> SealClusterSpec:
     jump_host = {"address": "10.9.0.1", "credentialsSecretRef": {"name": "bastion"}}
     bastion = document["ssh"]["bastion"] = jump_host | {"address": "10.9.0.2", "via": [jump_host]}
     document["hosts"][-1]["ssh"] = {"credentialsSecretRef": {"name": "host"}, "hostKeys": known_hosts, "bastion": bastion}
+    bmc = {"address": f"{document['hosts'][-1]['name']}.bmc", "credentialsSecretRef": {"name": "bmc"}}
+    document["hosts"][-1]["bmc"] = bmc | {"caSecretRef": {"name": "public", "key": "authority"}, "direct": True}
     document["images"].append(add_ons.entry("blog", valuesFrom=[_source("values")]))
     mirror = {"url": "https://mirror.example", "credentialsSecretRef": {"name": "mirror"}, "caFrom": _source("public", "authority")}
     registry = {"name": "git.example", "credentialsSecretRef": {"name": "registry"}, "caFrom": _source("public", "authority")}
@@ -105,7 +108,7 @@ def leaks(text: str, registry_password: str = "") -> list[str]:
 
 
 class Echo:
-    """Lets hosts, registries, the cluster's API and the S3 store quote the canaries in each failure."""
+    """Lets hosts, registries, the cluster's API, the S3 store and BMCs quote the canaries in each failure."""
 
     def __init__(self, registry_password: Callable[[], str] = str) -> None:
         self._registry_password = registry_password
@@ -114,7 +117,8 @@ class Echo:
 
     def ports(self, ports: Ports) -> Ports:
         """Return ports that quote. The proxy's login is among their settings."""
-        quoting: dict[str, Any] = {name: _Quoting(getattr(ports, name), self, name) for name in ("hosts", "images", "workloads", "backups")}
+        names = ("hosts", "images", "workloads", "backups", "bmcs")
+        quoting: dict[str, Any] = {name: _Quoting(getattr(ports, name), self, name) for name in names}
         return replace(ports, **quoting, secrets_of_settings=(WORDS["proxy"], f"user:{WORDS['proxy']}"))
 
     def line(self, port: str) -> str:
@@ -199,6 +203,7 @@ def watched(sim: Simulation) -> Iterator[None]:
     sim.password = WORDS["password"]
     for machine in sim.model.machines.values():
         machine.login.password = sim.password
+        sim.bmcs.of(machine.name).password = WORDS["bmc"]
     add_ons.push(sim)
 
     def registry_password() -> str:

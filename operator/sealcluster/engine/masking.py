@@ -89,7 +89,8 @@ class LearningReader:
             self._mask.spare(_names(spec))
             environments = (spec.env, *(host.env for host in spec.hosts), *(image.env for image in spec.images))
             self._mask.learn(value for env in environments for value in secret_values(env))
-        unread = [place for place in spec.referenced_texts() if place[0] == "Secret" and place not in self._texts]
+        places = (*spec.referenced_texts(), *_bmc_logins(spec))
+        unread = [place for place in places if place[0] == "Secret" and place not in self._texts]
         for place in unread:
             try:
                 await self.text(*place)
@@ -100,6 +101,12 @@ class LearningReader:
                 await self.pull_auth([name])
             except SealError as error:  # the work that needs it reports that
                 log.debug("learning what to mask: %s", error)
+
+
+def _bmc_logins(spec: SealClusterSpec) -> list[Place]:
+    """Return the places of the user names and passwords of the BMCs, without duplicates."""
+    secrets = dict.fromkeys(str(host.bmc.credentials_secret_ref.name) for host in spec.hosts if host.bmc is not None)
+    return [("Secret", name, key) for name in secrets for key in ("username", "password")]
 
 
 def _names(spec: SealClusterSpec) -> Iterator[str]:

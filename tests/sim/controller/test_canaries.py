@@ -1,4 +1,4 @@
-"""A canary in every kind of Secret appears nowhere, although hosts, Helm, pods, the registry, the API and the S3 store quote it."""
+"""A canary in every kind of Secret appears nowhere, although hosts, Helm, pods, the registry, the API, a BMC and the S3 store quote it."""
 
 import json
 import typing
@@ -74,6 +74,7 @@ def quoted_by(monkeypatch):
             with monkeypatch.context() as patch:
                 patch.setattr(helm, "upgrade", failing("the hook failed"))
                 await until("the hook failed: it said")
+            await until("401: it said")  # the BMC has another password
             plane.model.kube_of(plane.record().cluster_id).crashing_workloads["blog"] = "crashed: " + echo.line("hosts")
             await until("crashed: it said")
             plane.workloads.failing = True
