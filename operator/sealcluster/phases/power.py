@@ -65,7 +65,8 @@ class PowerControl(Phase):
     def _action(self, kind: ActionType, host: HostView, why: str, wait: Wait | None = None, *, urgent: bool = False) -> Action:
         """Return an action in a queue of its own, because the host's other actions may hang on its dead connection."""
         watch = (host.name,) if wait else ()
-        return Action(self.name, kind, host.name, why=why, waiting_for=wait, watch=watch, parallel=POWER, urgent=urgent, repairs=True)
+        repairs = kind is not FREE  # freeing waits for the API, and cannot bring it back
+        return Action(self.name, kind, host.name, why=why, waiting_for=wait, watch=watch, parallel=POWER, urgent=urgent, repairs=repairs)
 
     def _request(self, view: ClusterView) -> Iterator[Action]:
         """Yield the action that serves the annotation. A BMC that has only just been named is checked first."""

@@ -551,6 +551,7 @@ def test_a_host_that_we_have_switched_off_is_switched_on_for_a_restore():
     with_proofs(with_bmcs(HIGHLY_AVAILABLE), scenario)
 
 
-@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(2, 7))])
+@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (*range(2, 7), 29))])
 def test_random_nights_end_well(seed):
+    """With 29, a host is off on request while the API is down: its freeing waits, which is no deadlock."""
     assert dead_hosts.run(seed)[0].problems == []
