@@ -16,6 +16,7 @@ from sshkit.sandbox import small_disk, wait_for
 
 TOKEN = "swordfish"
 PORT = 5901
+WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 
 
 def pieces(data):
@@ -24,8 +25,8 @@ def pieces(data):
 
 
 def address(number):
-    """Every host has an address of its own on the loopback interface."""
-    return f"127.0.1.{number}"
+    """Every host has an address of its own on the loopback interface, which no test in another process has."""
+    return f"127.{WORKER}.1.{number}"
 
 
 @pytest.fixture
