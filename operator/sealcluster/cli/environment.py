@@ -164,8 +164,8 @@ def image_settings(root: Path, settings: Settings) -> ImageSettings:
 
 
 def network_settings(settings: Settings) -> tuple[Mirror, str, tuple[str, ...]]:
-    """Returns the mirror, the proxy, and the hosts to reach without it. The mirror in the environment is for clusters without their own."""
-    mirror = Mirror.parse(settings.mirror) if settings.mirror else Mirror.from_environment()
+    """Returns the mirror, the proxy, and the hosts to reach without it."""
+    mirror = settings.effective_mirror()
     proxy, no_proxy = registry_proxy((*settings.insecure_registries, *mirror.plain_http))
     current_mask().learn_settings(secrets_of_settings(mirror, proxy))
     return mirror, proxy, no_proxy

@@ -16,9 +16,9 @@ from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.managers.base import Plan
 from sealcluster.cli.options import LoginOptions
 from sealcluster.cli.output import differences, plan_table
-from sealcluster.cli.reconcile import settings_for, with_generation
+from sealcluster.cli.reconcile import with_generation
 from sealcluster.cli.session import desired_of, observe_once
-from sealcluster.cli.state.records import Records
+from sealcluster.cli.state.records import Records, settings_for
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection

@@ -23,11 +23,11 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.packages import wants_packages
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
-from sealcluster.cli.options import Format, RegistryOptions, WaitOptions
+from sealcluster.cli.options import Format, WaitOptions
 from sealcluster.cli.session import annotated, converge, desired_of, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
-from sealcluster.cli.state.records import Records, to_manifest
+from sealcluster.cli.state.records import Records, settings_for, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX
 from sealcluster.core.errors import TransientError, invalid_spec
@@ -255,12 +255,6 @@ def _store(context: Context, records: Records, before: SealCluster | None, reque
         records.store_before_run(cluster, request.draft.settled)
     records.store_applied(cluster)
     return cluster
-
-
-def settings_for(records: Records | None, options: RegistryOptions, *, afresh: bool = False) -> Settings:
-    """Returns the registry settings with these options. `afresh`: without the stored ones."""
-    settings = Settings() if afresh or records is None else records.settings()
-    return settings.updated(options.insecure_registry, options.registry_ca, options.mirror)
 
 
 def _settings(records: Records, request: Request) -> Settings:

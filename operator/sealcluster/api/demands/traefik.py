@@ -6,10 +6,9 @@ from collections.abc import Iterator
 
 from sealcluster.api.demands.base import Demands, Values
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.scalars import DNS_NAME_PATTERN
 from sealcluster.api.spec import SealClusterSpec
 
-_LABEL = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
-_NAME = re.compile(rf"{_LABEL}(\.{_LABEL})*")
 _MAX_NAME = 253
 
 
@@ -32,7 +31,7 @@ class Traefik(Demands):
 
 
 def _is_name(text: str) -> bool:
-    return len(text) <= _MAX_NAME and _NAME.fullmatch(text) is not None
+    return len(text) <= _MAX_NAME and re.fullmatch(DNS_NAME_PATTERN, text) is not None
 
 
 def _can_be_published(text: str) -> bool:

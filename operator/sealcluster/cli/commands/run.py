@@ -14,7 +14,8 @@ from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
-from sealcluster.cli.reconcile import generation, settings_for
+from sealcluster.cli.reconcile import generation
+from sealcluster.cli.state.records import settings_for
 
 
 def run(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from sealcluster.api import Role, SealCluster
@@ -16,8 +17,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.input.versions import lacks_root, release_chooser, with_version
 from sealcluster.cli.options import ClusterOptions, RegistryOptions
-from sealcluster.cli.state.records import Records, cluster_names, to_manifest
-from sealcluster.cli.state.settings import Settings
+from sealcluster.cli.state.records import Records, cluster_names, settings_for, to_manifest
 from sealcluster.core.builtin import KUBERNETES, is_built_in, is_chart
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.state import StateRecord
@@ -46,10 +46,7 @@ def draft(context: Context, options: ClusterOptions, registries: RegistryOptions
     stored = records.last_applied()
     _refuse_incomplete(options, records, exists=stored is not None)
     state, version = context.environment.run(records.management.load_state()) if stored is not None else (None, None)
-
-    def settings(*, afresh: bool = False) -> Settings:
-        known = Settings() if afresh else records.settings()
-        return known.updated(registries.insecure_registry, registries.registry_ca, registries.mirror)
+    settings = partial(settings_for, records, registries)
 
     def completed(given: ClusterOptions, *specs: Document, afresh: bool = False) -> ClusterOptions:
         earlier = [image["ref"] for spec in specs for image in spec.get("images", ())]

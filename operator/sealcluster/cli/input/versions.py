@@ -21,7 +21,6 @@ from sealcluster.core.releases import Pins, Source
 from sealcluster.core.upgrade_path import minor
 from sealcluster.images.builtin.lookup import pins_of
 from sealcluster.images.errors import ImageNotFound
-from sealcluster.images.mirror import Mirror
 from sealcluster.rules.releases import Wanted, from_bundles, objectors, open_series, refuse_backwards, tested_series, version_in
 
 if TYPE_CHECKING:
@@ -43,7 +42,7 @@ def leaves_version_open(options: ClusterOptions) -> bool:
 
 def has_only_bundles(settings: Settings) -> bool:
     """Returns True if bundles are the only source, so that they decide the releases of add-ons."""
-    mirror = Mirror.parse(settings.mirror) if settings.mirror else Mirror.from_environment()
+    mirror = settings.effective_mirror()
     return bool(mirror.archives) and mirror.only_archives
 
 

@@ -16,18 +16,10 @@ from sealcluster.cli.managers.base import Look, Manager, Plan, T, Wish
 from sealcluster.cli.options import Format, LoginOptions, RegistryOptions, WaitOptions, refuse_options
 from sealcluster.cli.output import failure_details
 from sealcluster.cli.output.status_tree import StatusView
-from sealcluster.cli.reconcile import (
-    apply_request,
-    converge_annotated,
-    delete_cluster,
-    generation,
-    previewed,
-    settings_for,
-    validate_request,
-)
+from sealcluster.cli.reconcile import apply_request, converge_annotated, delete_cluster, generation, previewed, validate_request
 from sealcluster.cli.session import annotated, desired_of, holder_identity, run_to_end
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.cli.state.records import Records, to_manifest
+from sealcluster.cli.state.records import Records, settings_for, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TransientError
 from sealcluster.core.evidence import Evidence

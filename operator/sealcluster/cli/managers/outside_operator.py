@@ -22,8 +22,8 @@ from sealcluster.cli.managers.operator import Body, RemoteOperator, is_passing, 
 from sealcluster.cli.options import Format, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions, given_options, refuse_options
 from sealcluster.cli.output import failure_details, plan_table
 from sealcluster.cli.output.status_tree import StatusView
-from sealcluster.cli.reconcile import settings_for
 from sealcluster.cli.session import refuse_ineffective
+from sealcluster.cli.state.records import settings_for
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.evidence import Evidence

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from sealcluster.images.mirror import absolute
+from sealcluster.images.mirror import Mirror, absolute
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +19,10 @@ class Settings:
     """Path of a PEM file."""
     mirror: tuple[str, ...] = field(default=(), repr=False)
     """Entries of --mirror. They may contain a password."""
+
+    def effective_mirror(self) -> Mirror:
+        """Returns the cluster's own mirror, or else the one in the environment."""
+        return Mirror.parse(self.mirror) if self.mirror else Mirror.from_environment()
 
     def updated(self, insecure_registries: Sequence[str] | None, registry_ca: Path | None, mirror: Sequence[str] | None = None) -> Settings:
         """Returns the settings with new values from options."""
