@@ -12,13 +12,14 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.cli.context import Context
 from sealcluster.cli.hosts.run_command import MAX_PARALLEL
 from sealcluster.cli.hosts.targets import target_resolver
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.managers.base import Plan
 from sealcluster.cli.options import LoginOptions
 from sealcluster.cli.output import differences, plan_table
 from sealcluster.cli.reconcile import with_generation
 from sealcluster.cli.session import desired_of, observe_once
-from sealcluster.cli.state.records import Records, settings_for
+from sealcluster.cli.state.records import Records
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection

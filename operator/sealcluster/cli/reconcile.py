@@ -22,12 +22,13 @@ from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.packages import wants_packages
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
 from sealcluster.cli.session import annotated, converge, desired_of, refuse_ineffective
 from sealcluster.cli.state import cluster_lock, handover, lost_control_plane
 from sealcluster.cli.state.lost_control_plane import ImagesAndSnapshot
-from sealcluster.cli.state.records import Records, settings_for, to_manifest
+from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX
 from sealcluster.core.errors import TransientError, invalid_spec

@@ -4,7 +4,6 @@ import asyncio
 import json
 import shlex
 
-import grimp
 import pytest
 import typer
 import yaml
@@ -201,13 +200,6 @@ UNTIL_INTERRUPTED = {"proxy", "ui"}
 def test_the_table_has_every_command():
     listed = {line.split()[0] for line, *_ in TABLE}
     assert listed | WITHOUT_A_MANAGER | UNTIL_INTERRUPTED == set(typer.main.get_command(app).commands)
-
-
-def test_the_command_line_has_no_import_circle():
-    graph = grimp.build_graph("sealcluster", cache_dir=None)
-    modules = graph.find_descendants("sealcluster.cli")
-    edges = ((module, used) for module in modules for used in graph.find_modules_directly_imported_by(module) & modules)
-    assert [(module, used) for module, used in edges if graph.chain_exists(used, module)] == []
 
 
 @pytest.mark.parametrize("manager", MANAGERS)

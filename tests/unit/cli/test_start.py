@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 
+import grimp
 import pytest
 
 from sealcluster.readers.user_text import MAX_BYTES
@@ -56,3 +57,10 @@ def test_oversized_input_is_refused_within_2_seconds_and_200_mib(kind, command, 
     print(f"{kind}, {command.split()[0]}: {seconds:.2f} s of processor time, {kib / 1024:.0f} MiB")  # noqa: T201 - a measurement, shown with -s
     assert kib < 200 * 1024
     limit(seconds, 2, "the refusal")
+
+
+def test_the_command_line_has_no_import_circle():
+    graph = grimp.build_graph("sealcluster", cache_dir=None)
+    modules = graph.find_descendants("sealcluster.cli")
+    edges = ((module, used) for module in modules for used in graph.find_modules_directly_imported_by(module) & modules)
+    assert [(module, used) for module, used in edges if graph.chain_exists(used, module)] == []

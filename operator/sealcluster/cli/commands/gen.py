@@ -8,10 +8,10 @@ from sealcluster.cli.context import emit, make_context
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import refuse_wrong_types
 from sealcluster.cli.input.versions import has_only_bundles, leaves_version_open
 from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, OutputOptions, RegistryOptions, given_options, refuse_options
-from sealcluster.cli.state.records import settings_for
 
 
 def gen(ctx: typer.Context, options: ClusterOptions, registries: RegistryOptions, output: OutputOptions, common: CommonOptions) -> None:

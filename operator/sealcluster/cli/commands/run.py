@@ -10,12 +10,12 @@ from sealcluster.cli.context import make_context
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import generation
-from sealcluster.cli.state.records import settings_for
 
 
 def run(

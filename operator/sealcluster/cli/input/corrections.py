@@ -15,9 +15,10 @@ from sealcluster.api import Role, SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.versions import lacks_root, release_chooser, with_version
 from sealcluster.cli.options import ClusterOptions, RegistryOptions
-from sealcluster.cli.state.records import Records, cluster_names, settings_for, to_manifest
+from sealcluster.cli.state.records import Records, cluster_names, to_manifest
 from sealcluster.core.builtin import KUBERNETES, is_built_in, is_chart
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.state import StateRecord

@@ -10,6 +10,7 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_logs import INTERVAL, follow_job_logs, show_job_logs
 from sealcluster.cli.hosts.targets import mention_proxy, select_hosts
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.inspect import Subject, checks_of, from_records, observe, plan_of, poll
 from sealcluster.cli.managers.base import Look, Manager, Plan, T, Wish
@@ -19,7 +20,7 @@ from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.reconcile import apply_request, converge_annotated, delete_cluster, generation, previewed, validate_request
 from sealcluster.cli.session import annotated, desired_of, holder_identity, run_to_end
 from sealcluster.cli.state import cluster_lock, handover
-from sealcluster.cli.state.records import Records, settings_for, to_manifest
+from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TransientError
 from sealcluster.core.evidence import Evidence

@@ -15,6 +15,7 @@ from sealcluster.cli.context import Context, show
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_logs import INTERVAL
+from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.inspect import Subject, checks_of, from_operator, plan_of
 from sealcluster.cli.managers.base import Look, Manager, Plan, T, Wish
@@ -23,7 +24,6 @@ from sealcluster.cli.options import Format, LoginOptions, ManagementOptions, Reg
 from sealcluster.cli.output import failure_details, plan_table
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.session import refuse_ineffective
-from sealcluster.cli.state.records import settings_for
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.evidence import Evidence

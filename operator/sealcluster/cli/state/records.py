@@ -29,7 +29,6 @@ from pydantic import ValidationError
 
 from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, parse
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.options import RegistryOptions
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.cli.state.settings import Settings
@@ -184,12 +183,6 @@ class Records:
     def remove(self) -> None:
         """Deletes all records, including credentials."""
         shutil.rmtree(self.directory)
-
-
-def settings_for(records: Records | None, options: RegistryOptions, *, afresh: bool = False) -> Settings:
-    """Returns the registry settings with these options. `afresh`: without the stored ones."""
-    settings = Settings() if afresh or records is None else records.settings()
-    return settings.updated(options.insecure_registry, options.registry_ca, options.mirror)
 
 
 def cluster_names(root: Path) -> list[str]:
