@@ -39,6 +39,7 @@ from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.host_removal import LOST_AFTER_FAILURES
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled
+from sealcluster.rules.registry_copies import reason_to_postpone_copy
 
 SEND = ActionType("send", "send images", Stops.NOTHING)
 START = ActionType("start", "start the registry", Stops.NOTHING)
@@ -345,6 +346,7 @@ def _next_step_of_copy(view: ClusterView, host: HostView, sources: list[HostView
         if not sources:
             return None
         why = "pulls must go on without the other registry hosts"
+        waiting_for = None if running_job(host, COPY_JOB) else reason_to_postpone_copy(view, sources[0])
         if host.done(COPY_JOB, digest(view.registry_tree.digest_source)):
             return Action(phase, COMMIT, host.name, why=why, job=TREE_JOB, housekeeping=True)
         return Action(
@@ -352,6 +354,7 @@ def _next_step_of_copy(view: ClusterView, host: HostView, sources: list[HostView
             COPY,
             host.name,
             why=why,
+            waiting_for=waiting_for,
             job=COPY_JOB,
             parallel=COPY_QUEUE,
             sources=(sources[0].name,),

@@ -11,6 +11,9 @@ from sealcluster.api.status import ConditionStatus
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import FetchParts
 from sealcluster.core.state import StateRecord
+from sealcluster.phases.distribute_registry import COPY
+from sealcluster.phases.init_control_plane import KUBEADM_INIT
+from sealcluster.phases.join_control_plane import JOIN
 from sealcluster.phases.keep_images import KeepImages
 from sim.simulate import cluster, simulate
 from simulator.model import content_ops, etc_hosts
@@ -86,6 +89,40 @@ def test_a_slow_copy_delays_neither_a_join_nor_ready(monkeypatch):
 
     monkeypatch.setattr(content_ops, "fetch_parts", slowly)
     simulate(cluster("m1", "m2"), scenario)
+
+
+def copies_beside(sim):
+    """The types of the actions that run beside a download of a copy, or begin after one, from now on."""
+    beside, has_begun = set(), []
+
+    def note(report):
+        has_begun.extend(action for action in report.view.running.values() if action.type is COPY)
+        beside.update(action.type for action in report.view.running.values() if has_begun)
+
+    sim.each.append(note)
+    return beside
+
+
+def test_an_operator_makes_the_copies_when_the_creation_ends():
+    async def scenario(sim):
+        beside = copies_beside(sim)
+        await sim.settled()
+        assert COPY in beside
+        assert beside.isdisjoint({KUBEADM_INIT, JOIN})
+        assert set(registries(sim)) == {"m1", "m2", "m3"}
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+def test_a_creation_that_is_stuck_keeps_no_copy_from_being_made():
+    async def scenario(sim):
+        await sim.until(lambda r: r.view.initialized, 600)
+        sim.model.power_off(sim.machine("w1"))
+        report = await sim.until(lambda r: r.conditions[C.REGISTRY_AVAILABLE].message == "served by m1, m2, m3", 600)
+        assert not report.ready
+        assert not any(host.facts.snapshots for host in report.view.joined_control_plane)
+
+    simulate(cluster(*HOSTS), scenario)
 
 
 def test_a_named_registry_host_is_the_only_one_and_the_condition_says_when_it_is_off():

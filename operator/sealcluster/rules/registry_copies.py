@@ -1,0 +1,47 @@
+"""Decide when copies of the registry yield to the work that Ready waits for.
+
+A copy takes its source's network and disk, and the disk of a host whose etcd is about to start.
+"""
+
+from __future__ import annotations
+
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.rules import waits
+from sealcluster.rules.distribute_registry import TREE_JOB
+from sealcluster.rules.rollout import flag_check
+
+HEAD_START = 60.0
+"""Seconds for which a copy yields after a step of a creation or an upgrade. So one that is stuck keeps no copy from being made."""
+
+
+def reason_to_postpone_copy(view: ClusterView, source: HostView) -> Wait | None:
+    """Return what the download of a copy from this host waits for, or None if it may begin.
+
+    A command waits for the copies before it ends, so it would gain nothing by postponing them.
+    """
+    if not view.by_operator:
+        return None
+    if not view.initialized:
+        return waits.for_step("kubeadm init", "init-control-plane")
+    if _is_being_created(view):
+        return waits.for_time("the creation to end")
+    if _ran_recently(view, source, TREE_JOB) and flag_check.result(view) is None:
+        return waits.for_time("the check of flags and feature gates")
+    return None
+
+
+def _is_being_created(view: ClusterView) -> bool:
+    """Return True if a control-plane host has joined just now, and none has the snapshot with which a creation ends."""
+    hosts = view.joined_control_plane
+    if any(host.facts is None or host.facts.snapshots for host in hosts):
+        return False
+    return any(_ran_recently(view, host, step) for host in hosts for step in (INIT_JOB, JOIN_JOB))
+
+
+def _ran_recently(view: ClusterView, host: HostView, step: str) -> bool:
+    """Return True if the host's journal has this step within the last `HEAD_START` seconds of its own clock."""
+    entry = host.facts.journal.get(step) if host.facts is not None else None
+    return entry is not None and abs(view.clock_of(host) - entry.time) < HEAD_START
