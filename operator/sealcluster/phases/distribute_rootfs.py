@@ -43,6 +43,7 @@ from sealcluster.rules.distribute_rootfs import (
     rootfs_ready,
 )
 from sealcluster.rules.environment import registry_user
+from sealcluster.rules.etcd.versions import etcd_repository, needed_patch
 from sealcluster.rules.firewall import after_opening
 from sealcluster.rules.kept_images import keeps_images
 from sealcluster.rules.kubernetes_versions import kubeadm_parts, next_intermediate
@@ -216,10 +217,11 @@ class DistributeRootfs(Phase):
 
 def _preparation(view: ClusterView, host: HostView) -> Job:
     """Return the job that unpacks the host's next update: an intermediate version's kubeadm, or the rootfs."""
-    image = next_intermediate(view, host)
-    if image is None:
-        return preparation_job(next_rootfs(view, host))
-    op = PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, "control-plane")
+    op = next_rootfs(view, host)
+    if image := next_intermediate(view, host):
+        op = PrepareUpdate(paths.KUBEADM_ON_THE_WAY, kubeadm_parts(image), image.version, "control-plane")
+    if patch := needed_patch(view, host):
+        op = replace(op, images=(f"{etcd_repository(host)}:{patch}",))
     return preparation_job(op)
 
 

@@ -11,12 +11,14 @@ from sealcluster.core.ports import DrainPods
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 
-DRAIN_POLL = 2.0
+DRAIN_POLL = 1.0
 """Seconds between two attempts to evict the pods of a Node."""
 DRAIN_ROUND = 40.0
 """Seconds after which a drain that has not ended fails and says why."""
 DRAIN_PAUSE = 20.0
 """Seconds until such a drain is retried (see `engine.backoff`)."""
+PROXY_START_SECONDS = 2.0
+"""A pod of kube-proxy counts as available before it has read the Services, which takes up to this long."""
 PROXY_STALL_SECONDS = 30.0
 """A rollout of kube-proxy that has not moved for this long holds up no drain: the drain may be part of its repair."""
 
@@ -82,4 +84,4 @@ async def _await_kube_proxy(context: Context, view: ClusterView) -> None:
         stalled += DRAIN_POLL
     has_waited = fewest_unsettled is not None
     if has_waited:
-        await context.clock.sleep(DRAIN_POLL)  # its last pod counts as available before it has read the Services
+        await context.clock.sleep(PROXY_START_SECONDS)

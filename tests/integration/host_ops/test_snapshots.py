@@ -69,6 +69,13 @@ async def taken(m1):
     return (await m1.port_.facts(FactsQuery())).snapshots
 
 
+async def test_only_an_urgent_snapshot_keeps_the_usual_priority(m1, etcd):
+    m1.file("/damage").write_text(f"nice >>{m1.file('/priorities')}\n")  # runs after the saving, and damages nothing
+    await done(m1, TAKE)
+    await done(m1, replace(TAKE, urgent=True))
+    assert m1.file("/priorities").read_text().split() == ["19", str(os.nice(0))]
+
+
 async def test_a_snapshot_is_proven_and_the_oldest_are_deleted(m1, etcd):
     for value in "abc":
         etcd("put", "key", value)

@@ -89,7 +89,7 @@ async def prepare_update(run: Execution, op: PrepareUpdate) -> None:
     read_parts(run, op.parts)
     known = dict(run.machine.image_digests)
     try:
-        await pull_images(run, PullImages(op.directory, op.version, op.role))
+        await pull_images(run, PullImages(op.directory, op.version, op.role, op.images))
     finally:
         run.machine.image_digests.update(known)
 

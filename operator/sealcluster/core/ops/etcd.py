@@ -83,9 +83,11 @@ class TakeSnapshot(Op):
     keep: int
     spared: tuple[int, ...] = ()
     """Numbers of older snapshots that stay."""
+    urgent: bool = False
+    """True if it runs with the usual priority, not with the lowest."""
 
     def inputs(self) -> Inputs:
-        return Inputs({"version": self.version, "keep": self.keep, "spared": " ".join(map(str, self.spared))})
+        return Inputs({"version": self.version, "keep": self.keep, "spared": " ".join(map(str, self.spared)), "urgent": self.urgent})
 
 
 @operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="")

@@ -212,9 +212,11 @@ class PrepareUpdate(Op):
     parts: tuple[str, ...]
     version: str
     role: str
+    images: tuple[str, ...] = ()
+    """Container images besides those of kubeadm."""
 
     def inputs(self) -> Inputs:
-        return Inputs({"directory": self.directory, "parts": self.parts, "version": self.version, "role": self.role, "images": ()})
+        return Inputs({"directory": self.directory, "parts": self.parts, "version": self.version, "role": self.role, "images": self.images})
 
 
 @operation(script="op_ask_programs", repeatable=True, secrets={}, unit="")

@@ -38,6 +38,14 @@ def running_etcd(host: HostView) -> Version:
     return version_numbers(tag)
 
 
+def etcd_repository(host: HostView) -> str:
+    """Return the container image of the host's member without its tag; empty if it is unknown."""
+    if host.facts is None:
+        return ""
+    repository, _, _ = host.facts.pod_images.get(ETCD_MANIFEST, "").rpartition(":")
+    return repository
+
+
 def needed_patch(view: ClusterView, host: HostView) -> str | None:
     """Return the tag of the etcd that this host's member must run before the next upgrade of its control plane.
 
@@ -131,9 +139,7 @@ def _tag_for(view: ClusterView, host: HostView, needed: Version) -> str | None:
 
     Only container images count that the member can pull from the repository of the one it runs now.
     """
-    repository = ""
-    if host.facts is not None:
-        repository, _, _ = host.facts.pod_images.get(ETCD_MANIFEST, "").rpartition(":")
+    repository = etcd_repository(host)
     available: list[str] = []
     for image in (*_upgrade_path(view, host), *view.desired_images(host)):
         available += [tag for name, tag in image.registry.tags() if repository.endswith(f"/{name}")]

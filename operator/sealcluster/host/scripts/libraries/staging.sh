@@ -107,7 +107,7 @@ exchange_static_pods() {
 	systemctl start kubelet.service || return 1
 	port=$(api_server_flag secure-port) server=$(own_server) deadline=$(($(date +%s) + 300))
 	while [ "$(date +%s)" -lt "$deadline" ]; do
-		sleep 1
+		sleep 0.4
 		serves "$server" && pods_are_mirrored && cluster get --raw /readyz >/dev/null && rm -f "$S/restarting" && return
 	done
 	return 1

@@ -46,12 +46,21 @@ control_plane_containers() {
 # of its start: kubelet starts that one after about 15. Slower failures are normal while etcd or the API server is starting.
 # One failure is enough if its words show that the next would be the same.
 look_at_pods() {
+	has_watched_pods || return 0
 	for ended in $(control_plane_containers -a --state exited | grep -v -x -F -f in/pods/seen); do
 		status=$(timeout 10 crictl inspect "$ended" 2>/dev/null) || continue
 		pod=$(status_field io.kubernetes.container.name)
 		if [ "$(status_field exitCode)" != 0 ] && pod_has_changed "$pod"; then note_failure "$pod" "$ended"; fi
 		printf '%s\n' "$ended" >>in/pods/seen
 	done
+}
+
+# A worker has none, and each question to containerd starts a large program.
+has_watched_pods() {
+	for pod in $watched_pods; do
+		[ ! -e "$pod_manifests/$pod.yaml" ] || return 0
+	done
+	return 1
 }
 
 # status_field <name>: the text or number with this name in the JSON in $status.

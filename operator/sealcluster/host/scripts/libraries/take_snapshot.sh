@@ -127,15 +127,19 @@ keep_it() {
 	printf 'snapshot %s: %s, %s bytes\n' "${new##*/}" "$saved" "$size"
 }
 
-# take_snapshot: call find_etcd first. A command and the timer may begin at the same moment, so the second one waits.
+# The disk and the processor are etcd's first. In a subshell, $$ would be its parent.
+yield_to_etcd() {
+	read -r self _ </proc/self/stat
+	renice -n 19 -p "$self" >/dev/null 2>&1
+	ionice -c 2 -n 7 -p "$self" 2>/dev/null
+}
+
+# take_snapshot [urgent]: call find_etcd first. A command and the timer may begin at the same moment, so the second one waits.
 take_snapshot() {
 	umask 077
 	command exec 7<"$S" && flock 7 || fail "$doing: locking $S failed" 75
 	trap 'rm -rf "$work"' EXIT
-	# The disk and the processor are etcd's first. In a subshell, $$ would be its parent.
-	read -r self _ </proc/self/stat
-	renice -n 19 -p "$self" >/dev/null 2>&1
-	ionice -c 2 -n 7 -p "$self" 2>/dev/null
+	[ -n "${1-}" ] || yield_to_etcd
 	check_room
 	save
 	if find_tool; then prove; else check_digest; fi
