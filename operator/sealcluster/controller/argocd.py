@@ -18,6 +18,7 @@ from sealcluster.core.ports import Clock
 from sealcluster.kube.argocd import ArgoClusters
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.packed_status import status_in
 from sealcluster.kube.resources import SEALCLUSTERS
 
 RETRY_SECONDS = 30.0
@@ -65,7 +66,7 @@ class ArgoCDRegistrar:
 
     def update(self, body: Body) -> None:
         """Take the current version of a SealCluster."""
-        metadata, status = body["metadata"], body.get("status") or {}
+        metadata, status = body["metadata"], status_in(body)
         key = (str(metadata["namespace"]), str(metadata["name"]))
         requested = (metadata.get("labels") or {}).get(ARGOCD_LABEL) == "true" and "deletionTimestamp" not in metadata
         ready = any(c.get("type") == "Ready" and c.get("status") == "True" for c in status.get("conditions") or ())

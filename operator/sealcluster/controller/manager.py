@@ -15,6 +15,7 @@ from sealcluster.controller.sharing import ALL_SHARDS, shard_of
 from sealcluster.engine import Report
 from sealcluster.engine.polling import Pace
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.packed_status import with_packed_status
 
 
 class Manager:
@@ -65,7 +66,7 @@ class Manager:
             return
         if known is not None and replaced and _created(known) > _created(body):
             return
-        body = self._objects[key] = _compact(body)
+        body = self._objects[key] = _compact(with_packed_status(body))
         if shard_of(str(meta["uid"])) in self._shards:
             self._reconcile(key, body)
         elif replaced:

@@ -40,6 +40,7 @@ from sealcluster.engine.state_store import accepted_spec, created_from, immutabl
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.events import EventRecorder
 from sealcluster.kube.management import KubeManagement
+from sealcluster.kube.packed_status import status_in
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.status import StatusWriter
 from sealcluster.render.kubeadm.value_types import type_errors
@@ -173,8 +174,10 @@ class Reconciler:
 
     async def _work(self) -> bool:
         """Reconcile until the object is gone. Returns True if another operator took the cluster over before."""
-        status = self._body.get("status") or {}
-        async with StatusWriter(self._client, self._adapters.clock, self.namespace, self.name, self.uid, status, self._is_owner) as writer:
+        writer = StatusWriter(
+            self._client, self._adapters.clock, self.namespace, self.name, self.uid, status_in(self._body), self._is_owner
+        )
+        async with writer:
             self._status.writer = writer
             try:
                 while not writer.gone and not self._fenced:
@@ -307,7 +310,7 @@ class Reconciler:
             log.warning("looking for another operator: %s", error.message, extra=self._log_fields)
             return None
         self._body = found or self._body  # the watch may be late, and our next status continues from this one
-        return version, self._body.get("status")
+        return version, status_in(self._body)
 
     # --- validation --------------------------------------------------------------------------------------------
     async def _errors(self, cluster: SealCluster) -> list[FieldError]:

@@ -21,6 +21,7 @@ from sealcluster.core.masking import current_mask
 from sealcluster.core.ports import Clock
 from sealcluster.engine import Report
 from sealcluster.kube.events import EventRecorder
+from sealcluster.kube.packed_status import pack, status_in, unpack
 from sealcluster.kube.status import StatusWriter
 from sealcluster.status.builder import make_status
 from sealcluster.status.conditions import Assessment, Cause, begin, moment, phase_word, set_conditions, summarize
@@ -38,12 +39,14 @@ class StatusReporter:
         self._events = events
         self._clock = clock
         self._durations = durations
-        self._status = _status_in(body)
+        found = status_in(body)
+        status = _parse(found)
+        self._packed = pack(_dump(status))
         """The last status. It stays visible until a new generation of the spec was observed."""
-        self._phases = PhaseClock(self._status)
+        self._phases = PhaseClock(status)
         generation = int(body["metadata"].get("generation", 1))
-        conditions = {c.type: c.status for c in self._status.conditions}
-        known = (body.get("status") or {}).get("observedGeneration") == generation and conditions.keys() >= set(C)
+        conditions = {c.type: c.status for c in status.conditions}
+        known = found.get("observedGeneration") == generation and conditions.keys() >= set(C)
         self._generation = generation if known else -1
         self._resuming = known and ConditionStatus.TRUE in (conditions[C.READY], conditions[C.STALLED])
         """True until this operator has made its own observations: until then, the conditions of the last operator hold."""
@@ -61,8 +64,8 @@ class StatusReporter:
         self._generation = generation
         self._event_log.forget()
         self._refused = ("", "")
-        self._status = self._status.model_copy(update={"conditions": begin(self._status.conditions, generation, self._now())})
-        self._offer_conditions()
+        status = self._last()
+        self._offer_conditions(status.model_copy(update={"conditions": begin(status.conditions, generation, self._now())}))
 
     def resume(self) -> None:
         """An engine is about to start."""
@@ -71,14 +74,14 @@ class StatusReporter:
     def report(self, report: Report) -> None:
         """Take a report of the engine."""
         if self._resuming and report.only_pulls:
-            if (self._status.operator_lease or "") != self._lease:  # the former operator's Lease would make this one seem absent
-                self._offer(self._status)
+            status = self._last()
+            if (status.operator_lease or "") != self._lease:  # the former operator's Lease would make this one seem absent
+                self._offer(status)
             return
         self._resuming = False
         now = self._now()
         self._durations.add(self._phases.seen(report, now))
-        self._status = make_status(report, self._status, now, self._phases.under_way)
-        self._offer(self._status)
+        self._packed = pack(self._offer(make_status(report, self._last(), now, self._phases.under_way)))
         for event in self._event_log.new(report):
             self._event(event.reason, event.text, warning=event.warning)
 
@@ -104,12 +107,12 @@ class StatusReporter:
     def superseded(self, message: str) -> None:
         """Another operator has taken the cluster over. If it still runs, it goes on with the same conditions, so that only the cause changes here."""
         self._event(str(Reason.FENCED), message, warning=True)
-        ready = next((c.status for c in self._status.conditions if c.type == C.READY), ConditionStatus.UNKNOWN)
+        status = self._last()
+        ready = next((c.status for c in status.conditions if c.type == C.READY), ConditionStatus.UNKNOWN)
         if ready is not ConditionStatus.TRUE:
             cause = {C.READY: ConditionValue(ready, Reason.FENCED, message)}
-            conditions = set_conditions(self._status.conditions, cause, self._generation, self._now())
-            self._status = self._status.model_copy(update={"conditions": conditions})
-            self._offer_conditions()
+            conditions = set_conditions(status.conditions, cause, self._generation, self._now())
+            self._offer_conditions(status.model_copy(update={"conditions": conditions}))
 
     def deleting(self, *, paused: bool = False) -> None:
         """The object is being deleted and no engine runs: no host has to be cleaned, or `paused` holds even that up."""
@@ -124,31 +127,39 @@ class StatusReporter:
 
     def _assess(self, assessment: Assessment) -> None:
         now = self._now()
-        conditions = set_conditions(self._status.conditions, summarize(assessment.masked(current_mask())), self._generation, now)
-        timeline = advance(self._status.timeline, (), 0, now)
-        self._status = self._status.model_copy(update={"conditions": conditions, "timeline": timeline})
-        self._offer_conditions()
+        status = self._last()
+        conditions = set_conditions(status.conditions, summarize(assessment.masked(current_mask())), self._generation, now)
+        timeline = advance(status.timeline, (), 0, now)
+        self._offer_conditions(status.model_copy(update={"conditions": conditions, "timeline": timeline}))
 
-    def _offer_conditions(self) -> None:
-        """Write the conditions of the current generation. The last observed hosts stay; plan and progress are out of date."""
-        word = phase_word(self._status.conditions)
-        self._offer(
-            self._status.model_copy(update={"observed_generation": self._generation, "phase": word, "plan": None, "progress": None})
-        )
+    def _offer_conditions(self, status: SealClusterStatus) -> None:
+        """Keep this status, and write its conditions for the current generation. The last observed hosts stay; plan and progress are out of date."""
+        self._packed = pack(_dump(status))
+        word = phase_word(status.conditions)
+        self._offer(status.model_copy(update={"observed_generation": self._generation, "phase": word, "plan": None, "progress": None}))
 
-    def _offer(self, status: SealClusterStatus) -> None:
+    def _offer(self, status: SealClusterStatus) -> dict[str, Any]:
+        """Pass the status to the writer with this operator's Lease, and return what was passed."""
         assert self.writer is not None
-        status = status.model_copy(update={"operator_lease": self._lease or None})
-        self.writer.offer(status.model_dump(mode="json", by_alias=True, exclude_none=True))
+        document = _dump(status.model_copy(update={"operator_lease": self._lease or None}))
+        self.writer.offer(document)
+        return document
+
+    def _last(self) -> SealClusterStatus:
+        return _parse(unpack(self._packed))
 
     def _now(self) -> datetime:
         return moment(self._clock.now())
 
 
-def _status_in(body: Mapping[str, Any]) -> SealClusterStatus:
-    """The status of the object; an empty one if it is unreadable."""
+def _dump(status: SealClusterStatus) -> dict[str, Any]:
+    return status.model_dump(mode="json", by_alias=True, exclude_none=True)
+
+
+def _parse(status: Mapping[str, Any]) -> SealClusterStatus:
+    """Return the model of a status; an empty one if it is unreadable."""
     try:
-        return SealClusterStatus.model_validate(body.get("status") or {})
+        return SealClusterStatus.model_validate(status)
     except ValidationError:
         log.warning("the object's status is unreadable; it is written anew")
         return SealClusterStatus()

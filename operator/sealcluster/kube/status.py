@@ -11,6 +11,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock
 from sealcluster.kube.client import KubeClient, Object
 from sealcluster.kube.errors import Conflict, NotFound
+from sealcluster.kube.packed_status import pack, status_in, unpack
 from sealcluster.kube.resources import SEALCLUSTERS
 
 MIN_INTERVAL = 5.0
@@ -51,7 +52,7 @@ class StatusWriter:
         self._uid = uid
         self._ours = ours
         self._version: str | None = None
-        self._written: Mapping[str, Any] = current or {}
+        self._written = pack(current or {})
         self._foreign = False
         """True if somebody else has changed the status since our last write."""
         self._waiting: Mapping[str, Any] | None = None
@@ -86,20 +87,24 @@ class StatusWriter:
             newer = self._version is not None and int(body["metadata"]["resourceVersion"]) > int(self._version)
         except ValueError:
             return  # the server's versions are not ordered numbers
-        if newer and (body.get("status") or {}) != self._written:
-            self._written, self._foreign = dict(body.get("status") or {}), True
+        if newer and self._differs(status_in(body)):
+            self._written, self._foreign = pack(status_in(body)), True
+
+    def _differs(self, status: Mapping[str, Any]) -> bool:
+        """Return True if this is not the status that was written last. The texts alone may differ in how they write a number."""
+        return status != unpack(self._written)
 
     async def flush(self) -> bool:
         """Write the waiting status now. Returns True if the API server has the newest status, or if the object is gone."""
         async with self._writing:
             status = self._waiting
-            if status is not None and not self.gone and status != self._written:
+            if status is not None and not self.gone and self._differs(status):
                 try:
                     await self._write(status)
                 except SealError as error:
                     log.warning("%s; retrying in %g s", error, RETRY_AFTER)
                     return False
-                self._written = status
+                self._written = pack(status)
                 self._last_write = self._clock.now()
             if self._waiting is status:
                 self._waiting = None
@@ -116,7 +121,7 @@ class StatusWriter:
 
     async def _until_allowed(self) -> None:
         """Wait until the minimum interval is over or a status with an urgent change is offered."""
-        while self._waiting is not None and outline(self._waiting) == outline(self._written):
+        while self._waiting is not None and outline(self._waiting) == outline(unpack(self._written)):
             # `min` limits the wait if the clock is set back.
             rest = min(MIN_INTERVAL, self._last_write + MIN_INTERVAL - self._clock.now())
             if rest <= 0:
@@ -145,7 +150,7 @@ class StatusWriter:
                 if current is None or current["metadata"]["uid"] != self._uid:
                     self.gone = True
                     return
-                if self._ours is not None and (current.get("status") or {}) != self._written and not await self._ours():
+                if self._ours is not None and self._differs(status_in(current)) and not await self._ours():
                     return
                 self._version = current["metadata"]["resourceVersion"]
             metadata = {"name": self._name, "namespace": self._namespace, "resourceVersion": self._version}

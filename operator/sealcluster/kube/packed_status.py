@@ -1,0 +1,36 @@
+"""Keeps a status in memory as one text.
+
+As dictionaries or as a model, a status takes four to six times the room. Equal statuses share their text, so the watch, the reporter and the
+writer of a SealCluster keep it once.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Mapping
+from typing import Any, NewType
+
+PackedStatus = NewType("PackedStatus", str)
+
+
+def pack(status: Mapping[str, Any]) -> PackedStatus:
+    """Return the status as a text."""
+    return PackedStatus(sys.intern(json.dumps(status, sort_keys=True, separators=(",", ":"), default=dict)))
+
+
+def unpack(status: PackedStatus) -> dict[str, Any]:
+    """Return the status that `pack` was given."""
+    found: dict[str, Any] = json.loads(status)
+    return found
+
+
+def with_packed_status(body: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the object with its status as a text. `status_in` reads that."""
+    return {**body, "status": pack(status_in(body))}
+
+
+def status_in(body: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the status of an object, whether it is packed or not; an empty one if there is none."""
+    status = body.get("status") or {}
+    return unpack(PackedStatus(status)) if isinstance(status, str) else status
