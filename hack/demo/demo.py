@@ -1,6 +1,6 @@
 """`make demo`: turns bare lab machines into a cluster, and shows the progress.
 
-Starts machines, a mirror and a registry (the lab), a management plane (etcd, kube-apiserver and kube-controller-manager as processes)
+Starts machines and a registry (the lab), a management plane (etcd, kube-apiserver and kube-controller-manager as processes)
 and the operator, and runs `kubectl apply` for an example. This script is not part of SealCluster.
 """
 
@@ -15,21 +15,19 @@ import time
 from pathlib import Path
 from typing import Any
 
+import sources
 import workspace
 import yaml
 from rich.console import Console
 
-from sealab import mirror, paths, plane
+from sealab import paths, plane
 from sealab.clusterimage import build
 from sealab.command import MARK
 from sealab.errors import LabError
-from sealab.gobuild import binary
 from sealab.machines import Lab, MachineSpec, lab_names, take_down
 from sealab.registry import Registry, serve
-from sealab.versions import KUBERNETES
 
 NAME = "demo"
-BUILT_IN = (f"kubernetes:{KUBERNETES}", mirror.FLANNEL)
 APPLICATION = "hello:v1"
 HOME = paths.DATA / "demo-operator"
 LOG = HOME / "operator.log"
@@ -40,9 +38,6 @@ console = Console(highlight=False, soft_wrap=True)
 class Observer:
     """Callbacks for the stages of the demo. The defaults do nothing."""
 
-    def machines(self, lab: Lab, registry: Registry, document: dict[str, Any]) -> None:
-        """Runs after the bare machines have booted, before the cluster is created."""
-
     def progress(self, name: str, status: dict[str, Any]) -> None:
         """Runs about twice a second with the current status."""
 
@@ -50,26 +45,24 @@ class Observer:
         """Runs after the cluster has become Ready."""
 
 
-def up(*, single: bool, observer: Observer | None = None) -> None:
+def up(*, single: bool, upstream: bool = False, observer: Observer | None = None) -> None:
     """Creates everything, and returns when the cluster is Ready."""
     observer = observer or Observer()
+    example = yaml.safe_load((workspace.ROOT / "examples" / ("single.yaml" if single else "ha.yaml")).read_text())
+    source = sources.Upstream(HOME / "upstream") if upstream else sources.Compiled()
     clear()
     HOME.mkdir(parents=True)
-    step("programs for the mirror (the first run fetches and compiles them, which takes some minutes; later runs use the cache)")
-    for name in ("kubectl", "kube-apiserver", "kube-controller-manager", "etcd"):
-        binary(name)
-    for image in BUILT_IN:
-        mirror.prepare(image)
+    step("programs and images")
+    console.print(source.forecast(), markup=False)
+    source.prepare()
     build(*APPLICATION.split(":"))
-    example = yaml.safe_load((workspace.ROOT / "examples" / ("single.yaml" if single else "ha.yaml")).read_text())
     names = [host["name"] for host in example["spec"]["hosts"]]
     step("bare machines, with only systemd and sshd")
     lab = Lab.up(NAME, [MachineSpec(n) for n in names], report=_boot)
     registry = serve(NAME, lab.bridge_address, [APPLICATION])
     # The operator and every command of the demo inherit it.
-    os.environ[workspace.MIRROR] = mirror.serve(NAME, lab.bridge_address, BUILT_IN).url
-    document = with_lab_addresses(example, lab, registry)
-    observer.machines(lab, registry, document)
+    os.environ[workspace.MIRROR] = source.serve(lab)
+    document = with_lab_addresses(example, lab, registry, source.kubernetes)
     step("management plane and operator")
     management = plane.Plane.up(NAME)
     workspace.create(management, document)
@@ -116,14 +109,14 @@ def start_operator(management: plane.Plane, registry: Registry) -> None:
     (HOME / "operator.pid").write_text(str(process.pid))
 
 
-def with_lab_addresses(example: dict[str, Any], lab: Lab, registry: Registry) -> dict[str, Any]:
-    """Returns the example with the addresses of this lab, and with its default Kubernetes, which it gets at the lowest cost."""
+def with_lab_addresses(example: dict[str, Any], lab: Lab, registry: Registry, kubernetes: str) -> dict[str, Any]:
+    """Returns the example with the addresses of this lab, and with this image of Kubernetes."""
     for host in example["spec"]["hosts"]:
         host["address"] = lab.machines[host["name"]].address
     for image in example["spec"]["images"]:
         if image["name"] == "kubernetes":
-            image["ref"] = f"kubernetes:{KUBERNETES}"
-        elif image["ref"] not in BUILT_IN:
+            image["ref"] = kubernetes
+        elif "/" in image["ref"]:
             image["ref"] = registry.ref(image["ref"].partition("/")[2])
     return example
 
@@ -216,14 +209,15 @@ def step(text: str) -> None:
 
 
 def main() -> int:
-    """Runs `demo.py up [--single]` or `demo.py down`."""
+    """Runs `demo.py up [--single] [--upstream]` or `demo.py down`."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("what", choices=("up", "down"))
     parser.add_argument("--single", action="store_true")
+    parser.add_argument("--upstream", action="store_true", help="download upstream's programs instead of compiling them")
     options = parser.parse_args()
     try:
         if options.what == "up":
-            up(single=options.single)
+            up(single=options.single, upstream=options.upstream)
         else:
             down()
     except LabError as error:

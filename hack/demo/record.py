@@ -1,4 +1,4 @@
-"""`make screens`: runs the demo and records the terminal output of commands, for the pictures in the documentation.
+"""`make screens`: follows the quickstart, runs the demo, and records the terminal output of commands, for the pictures in the documentation.
 
 Each recording is a text file in `recordings/`: the command after `$ `, then the screen with its colours. `creation.json` has the screens of
 `kubectl seal status -w` while the cluster is created, each with its time in seconds.
@@ -26,18 +26,19 @@ from typing import Any
 
 import demo
 import workspace
-import yaml
 from gen_screens import SGR
 from terminal import Screen
 
-from sealab import faults
+from labkit.add_ons import STANDARD, pretend_queue
+from labkit.docs import blocks
+from sealab import faults, mirror
 from sealab.errors import LabError
-from sealab.machines import Lab
-from sealab.registry import Registry
+from sealab.machines import Lab, MachineSpec
+from sealab.versions import KUBERNETES
 
 RECORDINGS = Path(__file__).parent / "recordings"
 WIDTH, HEIGHT = 180, 60
-SECONDS = 240.0
+SECONDS = 900.0
 OURS = re.compile(r"/(?:root|home|tmp|run|var|usr|opt|srv|mnt|work|build)/")
 """Paths of the recording computer. A recording must not contain them."""
 
@@ -112,18 +113,6 @@ class Recorder(demo.Observer):
         self._began = self._middle = 0.0
         self._screens: list[tuple[float, list[str]]] = []
 
-    def machines(self, lab: Lab, registry: Registry, document: dict[str, Any]) -> None:
-        """Records the preflight of two machines, one of them with a wrong clock, and the plan for all machines."""
-        (self.home / ".ssh").mkdir(mode=0o700)
-        shutil.copy(next(iter(lab.machines.values())).key, self.home / ".ssh" / "id_ed25519")
-        two = [host for host in document["spec"]["hosts"] if host["name"] in ("m1", "m4")]
-        self._write("demo.yaml", {**document, "spec": {**document["spec"], "hosts": two}})
-        faults.skew_clock(lab, lab.machines["m4"], 90)
-        self.record("preflight-failed", "sealcluster preflight -f demo.yaml --key ~/.ssh/id_ed25519")
-        faults.skew_clock(lab, lab.machines["m4"], 0)
-        self._write("demo.yaml", document)
-        self.record("plan-new", f"sealcluster plan -f demo.yaml --key ~/.ssh/id_ed25519 --insecure-registry {registry.address}")
-
     def progress(self, name: str, status: dict[str, Any]) -> None:
         """Records the status while workers join and control-plane hosts wait, 3 seconds later than the status says so."""
         if self._watch is None:
@@ -146,12 +135,11 @@ class Recorder(demo.Observer):
             raise LabError(f"recording the creation: it contains the path {found[0]}…")
         (RECORDINGS / "creation.json").write_text(text + "\n")
         self.record("get-ready", f"kubectl get sealcluster {name}")
-        self.record("status-ready", "kubectl seal status")
         faults.power_off(lab, lab.machines["m5"])
         management = demo.plane.Plane.find(demo.NAME)
         assert management is not None
         _until(lambda: "Degraded" in management.kubectl("get", "sealcluster", name).stdout, "the cluster to be Degraded")
-        self.record("status-degraded", "kubectl seal status")
+        self.record("status-degraded", f"kubectl seal status {name}")
 
     def _film(self, watch: Session) -> None:
         """Keeps the screen without its list of conditions, if it has changed."""
@@ -165,8 +153,35 @@ class Recorder(demo.Observer):
         """Runs a command until it ends, and saves its screen."""
         save(recording, command, Session(command, self.home).ended())
 
-    def _write(self, name: str, document: dict[str, Any]) -> None:
-        (self.home / name).write_text(yaml.safe_dump(document, sort_keys=False))
+
+def record_quickstart(home: Path) -> None:
+    """Types the quickstart's commands for lab machines. During the first preflight, one of them has a wrong clock."""
+    images = [f"kubernetes:{KUBERNETES}", mirror.FLANNEL, *STANDARD]
+    lab = Lab.up(demo.NAME, [MachineSpec(f"m{number}") for number in range(1, 6)])
+    pretend_queue(lab.machines.values())
+    os.environ[workspace.MIRROR] = mirror.serve(lab.name, lab.bridge_address, images).url
+    (home / ".ssh").mkdir(mode=0o700)
+    shutil.copy(lab.machines["m1"].key, home / ".ssh" / "id_ed25519")
+    addresses = [machine.address for machine in lab.machines.values()]
+    gen = _in_quickstart("gen").replace("v1.37.3", KUBERNETES)
+    gen = gen.replace("10.0.0.11-10.0.0.13", ",".join(addresses[:3])).replace("10.0.0.21,10.0.0.22", ",".join(addresses[3:]))
+    Session(gen.replace(" > ", f" --config-file {workspace.ROOT}/hack/lab/kubeadm.yaml > "), home).ended()
+
+    def record(recording: str, command: str) -> None:
+        save(recording, _in_quickstart(command), Session(_in_quickstart(command), home).ended())
+
+    faults.skew_clock(lab, lab.machines["m4"], 90)
+    record("preflight-failed", "preflight")
+    faults.skew_clock(lab, lab.machines["m4"], 0)
+    record("plan-new", "plan")
+    print(*Session(_in_quickstart("apply"), home).ended()[-3:], sep="\n")
+    record("status-ready", "status")
+
+
+def _in_quickstart(command: str) -> str:
+    """Returns the first line of the quickstart's shell blocks that runs this command of `sealcluster`."""
+    lines = (line for block in blocks(workspace.ROOT / "docs" / "quickstart.md") for line in block.text.splitlines())
+    return next(line for line in lines if line.startswith(f"sealcluster {command} "))
 
 
 def save(recording: str, command: str, lines: list[str]) -> None:
@@ -192,6 +207,9 @@ def main() -> int:
     for old in RECORDINGS.glob("*.txt"):
         old.unlink()
     try:
+        demo.clear()
+        with tempfile.TemporaryDirectory() as home:
+            record_quickstart(Path(home))
         with tempfile.TemporaryDirectory() as home:
             demo.up(single=False, observer=Recorder(Path(home)))
     except LabError as error:

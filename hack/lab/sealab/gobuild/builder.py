@@ -24,6 +24,9 @@ _NEEDED_BYTES = 6 << 30
 _PROGRESS_SECONDS = 10
 _TEST = ".test"
 
+GIVEN = "SEALAB_PROGRAMS"
+"""Variable that names a folder with finished programs. They take the place of the lab's default versions."""
+
 
 def binary(name: str, version: str | None = None, arch: str = "") -> Path:
     """Returns the path of a command, e.g. `binary("kubelet", "v1.34.3")`. Without a version: the lab's default. Without `arch`: for this host.
@@ -39,6 +42,8 @@ def binaries(names: Iterable[str], version: str | None = None, arch: str = "") -
     What conda-forge has comes from there. Raises LabError if no recipe has all of them, or if the build fails.
     """
     wanted = list(dict.fromkeys(names))
+    if version is None and not arch and (given := _given(wanted)):
+        return given
     if not arch and conda.offers(wanted, version):
         return {name: conda.program(name, version) for name in wanted}
     recipe = recipe_of(wanted, version)
@@ -51,6 +56,15 @@ def binaries(names: Iterable[str], version: str | None = None, arch: str = "") -
         if missing:
             _build(recipe, missing, folder, arch)
     return paths
+
+
+def _given(names: list[str]) -> dict[str, Path]:
+    """Returns the paths of these commands in the folder that `GIVEN` names; nothing unless it has all of them."""
+    folder = os.environ.get(GIVEN)
+    if not folder:
+        return {}
+    paths = {name: Path(folder) / name for name in names}
+    return paths if all(path.exists() for path in paths.values()) else {}
 
 
 def origin(name: str, version: str | None = None, arch: str = "") -> str:

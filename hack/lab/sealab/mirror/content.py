@@ -36,12 +36,13 @@ class _Part:
         return CACHE / "mirror" / f"{self.name}-{digest.hexdigest()[:16]}"
 
 
-def prepare(ref: str, *, arm64: bool = False) -> list[Path]:
+def prepare(ref: str, *, arm64: bool = False, upgrades: bool = True) -> list[Path]:
     """Returns the folders for `kubernetes:VERSION`, `FLANNEL`, the name of an add-on or `sealcluster`, and builds missing ones.
 
-    With `arm64`, they also have what a worker of that architecture runs.
+    With `arm64`, they also have what a worker of that architecture runs. Without `upgrades`, they lack what only an upgrade
+    to that image needs.
     """
-    parts = _parts(ref, arm64=arm64)
+    parts = _parts(ref, arm64=arm64, upgrades=upgrades)
     for part in parts:
         folder = part.folder
         with locked(folder.parent / f"{folder.name}.lock"):
@@ -54,12 +55,17 @@ def prepare(ref: str, *, arm64: bool = False) -> list[Path]:
     return [part.folder for part in parts]
 
 
+def is_prepared(ref: str, *, upgrades: bool = True) -> bool:
+    """Returns True if `prepare` has nothing to build."""
+    return all(part.folder.exists() for part in _parts(ref, arm64=False, upgrades=upgrades))
+
+
 def content_key(ref: str) -> str:
     """Returns a text that changes whenever the mirror's content for an image does, without building anything."""
     return " ".join(part.folder.name for part in _parts(ref, arm64=False))
 
 
-def _parts(ref: str, *, arm64: bool) -> list[_Part]:
+def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
     name, _, version = ref.partition(":")
     others = ["arm64"] if arm64 else []
 
@@ -86,7 +92,10 @@ def _parts(ref: str, *, arm64: bool) -> list[_Part]:
     if name != "kubernetes" or not version:
         known = ("kubernetes:VERSION", FLANNEL, "cilium", operator_sources.NAME, *add_ons.ADD_ONS, cloudnative_pg.NAME)
         raise LabError(f"preparing the mirror for {ref}: it has only {', '.join(known)}")
-    return [
+    parts = [
         _Part("runtime", [*containers.inputs(), *map(origin, ("containerd", "runc", "helm")), *others], runtime),
         _Part(f"kubernetes-{version}", [*containers.inputs(version), *others], kubernetes),
     ]
+    if upgrades and containers.late_etcd(version):
+        parts.append(_Part(f"late-etcd-{version}", containers.inputs(version), lambda folder: images.write_late_etcd(folder, version)))
+    return parts

@@ -32,6 +32,10 @@ def write_kubernetes(folder: Path, version: str, others: Sequence[str]) -> None:
         make = partial(containers.for_kubeadm, repository=repository, version=version)
         on_workers = repository not in (*containers.CONTROL_PLANE, "etcd")
         _publish(folder, f"registry.k8s.io/{repository}", tag, make, others if on_workers else ())
+
+
+def write_late_etcd(folder: Path, version: str) -> None:
+    """Writes the patch of etcd that an upgrade to this version of Kubernetes passes through."""
     for tag, build in containers.late_etcd(version).items():
         _publish(folder, "registry.k8s.io/etcd", tag, partial(containers.etcd, build=build), ())
 

@@ -35,11 +35,11 @@ class Mirror:
         self.process.wait()
 
 
-def serve(lab: str, host: str, refs: Iterable[str], port: int = PORT, *, arm64: bool = False) -> Mirror:
+def serve(lab: str, host: str, refs: Iterable[str], port: int = PORT, *, arm64: bool = False, upgrades: bool = True) -> Mirror:
     """Starts a mirror for these built-in images at `host`, the bridge's address or another address of this computer."""
     # The first folder with stable.txt names the newest release.
     newest_first = sorted(refs, key=lambda ref: [int(number) for number in re.findall(r"[0-9]+", ref)], reverse=True)
-    folders = [folder for ref in newest_first for folder in prepare(ref, arm64=arm64)]
+    folders = [folder for ref in newest_first for folder in prepare(ref, arm64=arm64, upgrades=upgrades)]
     return start(folders, host, port, paths.DATA / lab / f"mirror-{port}.log", lab)
 
 
