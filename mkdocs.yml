@@ -25,6 +25,7 @@ nav:
 - Start:
   - Support and limits: choosing.md
   - Quickstart: quickstart.md
+  - A cluster from Git: argocd-tutorial.md
   - Concepts: concepts.md
   - Production checklist: production.md
   - Coming from sealos: from-sealos.md
