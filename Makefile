@@ -59,7 +59,7 @@ check-code: $(STAMP)
 	$(BIN)/python hack/gen_screens.py --check
 	$(SITE)
 	@# The tests that run later, or only by hand, must at least import.
-	$(BIN)/pytest -qq --collect-only tests/integration tests/e2e tests/chaos tests/conformance | sed '/: [0-9]*$$/d'
+	$(BIN)/pytest -qq --collect-only tests/integration tests/e2e tests/bench tests/chaos tests/conformance | sed '/: [0-9]*$$/d'
 
 check-sample: $(STAMP)
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run sample tests/tooling tests/unit tests/sim
@@ -92,10 +92,10 @@ test-integration: $(STAMP)
 test-e2e-core: $(STAMP)
 	$(BIN)/pytest -q -m core tests/e2e
 
-E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 tests/e2e/$(GROUP)
+E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 --results $(RESULTS) tests/e2e/$(GROUP)
 E2E_GROUPS = $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/e2e/*/test_*.py)))))
-# Which groups have passed with exactly these files.
-E2E_PASSED = build/e2e/$(shell { git rev-parse HEAD; git diff HEAD; git ls-files -oz --exclude-standard | xargs -0r cat; } | git hash-object --stdin)
+# One group runs all its tests. The run of all groups leaves out those that have passed with the files that can affect them.
+RESULTS ?= keep
 e2e: $(STAMP) ## end-to-end tests on lab machines, group by group; resumes (hours). One group, in two labs: make e2e GROUP=scaling LABS=2
 ifdef GROUP
 	@[[ " $(E2E_GROUPS) " == *" $(GROUP) "* ]] || { echo "there is no group $(GROUP); choose one of: $(E2E_GROUPS)"; exit 2; }
@@ -105,10 +105,8 @@ ifdef GROUP
 	@failed=0; $(E2E) -m alone || [ $$? = 5 ] || failed=1; \
 	$(E2E) -n $(LABS) --dist loadgroup --no-loadscope-reorder -m 'not alone' || [ $$? = 5 ] || failed=1; exit $$failed
 else
-	@passed=$(E2E_PASSED); mkdir -p $$passed; failed=''; for group in $(E2E_GROUPS); do \
-	  if [ -e $$passed/$$group ]; then echo "$$group has passed with these files; to run it again: make e2e GROUP=$$group"; \
-	  elif $(MAKE) --no-print-directory e2e GROUP=$$group; then touch $$passed/$$group; \
-	  else failed="$$failed $$group"; fi; \
+	@failed=''; for group in $(E2E_GROUPS); do \
+	  $(MAKE) --no-print-directory e2e GROUP=$$group RESULTS=resume || failed="$$failed $$group"; \
 	done; [ -z "$$failed" ] || { echo "failed groups:$$failed"; exit 1; }
 endif
 
@@ -122,7 +120,7 @@ bench-scale: $(STAMP) ## one operator with 1,000 clusters, and with one cluster 
 	$(BIN)/python hack/bench/bench_scale.py
 
 bench: $(STAMP) ## on a quiet computer: the tests' limits of time, then the product against a shell script on fresh machines
-	$(BIN)/pytest -q --limits tests/tooling tests/unit tests/integration tests/e2e
+	$(BIN)/pytest -q --limits tests/tooling tests/unit tests/integration tests/e2e tests/bench
 	$(BIN)/python hack/bench/bench.py
 
 sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping operations: make sim SEED=1 RUNS=2000
@@ -187,8 +185,8 @@ plane-up: $(STAMP) ## start a management plane NAME on loopback
 plane-down: $(STAMP) ## stop it
 	$(LAB) plane-down --name $(NAME)
 
-demo: $(STAMP) ## machines, management plane, operator, and a cluster of 3 control-plane hosts and 2 workers (SINGLE=1: one machine)
-	@$(BIN)/python hack/demo/demo.py up $(if $(SINGLE),--single)
+demo: $(STAMP) ## machines, management plane, operator, and a cluster of 3 control-plane hosts and 2 workers (SINGLE=1: one machine; UPSTREAM=1: download, not compile)
+	@$(BIN)/python hack/demo/demo.py up $(if $(SINGLE),--single) $(if $(UPSTREAM),--upstream)
 
 demo-down: $(STAMP) ## remove the demo
 	@$(BIN)/python hack/demo/demo.py down

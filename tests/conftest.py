@@ -15,6 +15,7 @@ pytest_plugins = [
     "labkit.agent",
     "sampling",
     "limits",
+    "passed_results",
 ]
 
 # No test may reach the real sources of the built-in images, nor may a process that a test starts. Nothing listens on this port.

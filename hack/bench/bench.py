@@ -3,7 +3,8 @@
 Both start with local images: the script with unpacked images on its disk, the operator with images in its content store. A first pull
 into an empty store is not part of the comparison. The scenario `upgrade` compares upgrades of finished clusters. Compare only ratios within one
 run, because shared computers give noisy results. Who goes first changes from run to run: the second one finds warm memory.
-The scenario `line` measures the command line behind a thin and a long line, `readme` the command of the README, and `start` a new operator.
+The scenario `line` measures the command line behind a thin and a long line, `readme` the command of the README, `start` a new operator, and
+`worker` one more worker.
 """
 
 import argparse
@@ -23,6 +24,7 @@ from typing import Any
 import bench_line
 import bench_readme
 import bench_start
+import bench_worker
 import yaml
 
 from sealab import baseline, paths, plane
@@ -36,7 +38,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 OLDER, VERSION = PREVIOUS, KUBERNETES
 IMAGES = (f"kubernetes:{VERSION}", "lab-cni:v1", "hello:v1")
 SCENARIOS = {"1": (1, 0), "1+2": (1, 2), "3+2": (3, 2), "upgrade 3+2": (3, 2)}
-OWN_MODULES = {"line": bench_line, "readme": bench_readme, "start": bench_start}
+OWN_MODULES = {"line": bench_line, "readme": bench_readme, "start": bench_start, "worker": bench_worker}
 STORE = paths.CACHE / "bench" / "store"
 LIMIT = 1800.0
 CLOCK_TICK = os.sysconf("SC_CLK_TCK")

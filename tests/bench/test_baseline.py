@@ -1,8 +1,6 @@
 """A plain shell script makes a cluster of the lab's machines and images: what the product is measured against."""
 
 import json
-import os
-from pathlib import Path
 
 import pytest
 
@@ -10,14 +8,11 @@ from labkit.machines import Machines
 from labkit.product import wait_for
 from sealab import baseline
 from sealab.machines import MachineSpec
-from sealab.paths import CACHE
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
-RECORD = Path(os.environ.get("SEALAB_BASELINE_RECORD", CACHE / "bench" / "baseline-3+2.json"))
 
-
-def test_a_shell_script_makes_three_masters_and_two_workers(machines: Machines) -> None:
+def test_a_shell_script_makes_three_masters_and_two_workers(machines: Machines, limit) -> None:
     masters, workers = ["m1", "m2", "m3"], ["w1", "w2"]
     lab = machines(*(MachineSpec(name) for name in (*masters, *workers)))
     measured = baseline.run(lab, masters, workers)
@@ -39,5 +34,4 @@ def test_a_shell_script_makes_three_masters_and_two_workers(machines: Machines) 
     other = pods[1]["spec"]["nodeName"].encode()
     wait_for("the other worker's answer", lambda: lab.machines["m1"].exec(ask, check=False).stdout.split()[-1:] == [other], 30)
     assert all(received > 100_000_000 for received in measured.received_bytes.values())
-    RECORD.parent.mkdir(parents=True, exist_ok=True)
-    RECORD.write_text(json.dumps(measured.as_json()))
+    limit(measured.seconds, 300, "the script")

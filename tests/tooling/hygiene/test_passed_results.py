@@ -1,0 +1,84 @@
+"""Which edits make `make e2e` run a test again that has passed."""
+
+import os
+import re
+import subprocess
+import sys
+
+import pytest
+
+from labkit.manifests import ROOT
+from passed_results import Results
+
+TEST = "tests/e2e/group/test_one.py"
+FILES = {
+    TEST: 'from unit.topic.helper import thing\nPAGE = "docs/named.md"\n',
+    "tests/e2e/group/test_other.py": "",
+    "tests/e2e/group/helper.py": "",
+    "tests/labkit/kit.py": "from simulator import specs\n",
+    "tests/simulator/specs.py": "",
+    "tests/simulator/model.py": "",
+    "tests/unit/topic/helper.py": "import unit.topic.deeper\n",
+    "tests/unit/topic/deeper.py": "",
+    "tests/unit/topic/test_unit.py": "",
+    "operator/sealcluster/script.sh": "",
+    "hack/lab/sealab/machines.py": "",
+    "hack/bench/bench.py": "",
+    "docs/named.md": "",
+    "docs/other.md": "",
+    "CHANGELOG.md": "",
+}
+HARMLESS = {
+    "tests/e2e/group/test_other.py",
+    "tests/simulator/model.py",
+    "tests/unit/topic/test_unit.py",
+    "hack/bench/bench.py",
+    "docs/other.md",
+    "CHANGELOG.md",
+}
+
+
+def tree(root, files):
+    subprocess.run(["git", "init", "--quiet", root], check=True)
+    for name, text in {".gitignore": "build\n__pycache__\n", **files}.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def test_a_result_survives_only_the_edits_that_cannot_affect_its_test(tmp_path):
+    tree(tmp_path, FILES)
+    key = Results(tmp_path).key(TEST)
+    survived = set()
+    for name in (*FILES, "operator/sealcluster/new.py"):
+        (tmp_path / name).write_text(FILES.get(name, "") + "# edited\n")
+        if Results(tmp_path).key(TEST) == key:
+            survived.add(name)
+        (tmp_path / name).write_text(FILES.get(name, ""))
+    assert survived == HARMLESS
+
+
+@pytest.mark.thorough
+def test_only_tests_that_have_passed_with_their_teardown_are_left_out(tmp_path):
+    tests = """\
+import pytest
+@pytest.fixture
+def dirty():
+    yield
+    raise OSError
+def test_passes(): pass
+def test_fails(): assert False
+def test_skips(): pytest.skip()
+def test_leaves_dirt(dirty): pass
+"""
+    tree(tmp_path, {TEST: tests, "pytest.ini": "[pytest]\naddopts = -p no:cacheprovider -p passed_results\n"})
+
+    def ran(mode):
+        command = [sys.executable, "-m", "pytest", "-v", "--results", mode]
+        environment = os.environ | {"PYTHONPATH": str(ROOT / "tests"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        printed = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False).stdout
+        return set(re.findall(r"::test_(\w+) [A-Z]", printed))
+
+    everything = {"passes", "fails", "skips", "leaves_dirt"}
+    assert ran("resume") == everything
+    assert ran("resume") == everything - {"passes"}
+    assert ran("keep") == everything
