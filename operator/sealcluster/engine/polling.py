@@ -141,13 +141,19 @@ class Polling:
         if view.problems:
             await self._observer.load_records()
         known = self._observer.observations
-        watched = self._scheduler.blocked | _watched(view, plans) | self._observer.network.hosts_to_observe(now)
+        watched = self._scheduler.blocked | _watched(view, plans)
         failing = {name for name, seen in known.items() if seen.error is not None and seen.retry_at <= now}
         under_repair = {name for name in self._under_repair(view, report) if now - known[name].observed_at >= REPAIR}
         stale = {name for name, seen in known.items() if now - seen.observed_at >= RESYNC}
-        self._background.observe_hosts(sorted((watched | failing | under_repair | stale) - self._scheduler.hosts))
+        due = (watched | failing | under_repair | stale) - self._scheduler.hosts
+        self._background.observe_hosts(sorted(due | self._hosts_to_probe(now)))
         if view.initialized:
             self._background.observe_cluster()
+
+    def _hosts_to_probe(self, now: float) -> set[str]:
+        """Return the hosts that are to probe the pod network now. Ready waits for that, so housekeeping does not postpone it."""
+        changing = {action.host for action in self._scheduler.changing.values()}
+        return set(self._observer.network.hosts_to_observe(now)) - changing
 
     def _records_due(self, view: ClusterView) -> bool:
         """Count a round of an idle cluster, and return True if its records are to be read in this round.

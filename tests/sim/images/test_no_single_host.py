@@ -91,6 +91,23 @@ def test_a_slow_copy_delays_neither_a_join_nor_ready(monkeypatch):
     simulate(cluster("m1", "m2"), scenario)
 
 
+def test_a_slow_copy_does_not_postpone_the_probe_that_ready_waits_for(monkeypatch):
+    fetch = content_ops.fetch_parts
+
+    async def slowly(run, op: FetchParts):
+        await asyncio.sleep(3000 if op.places else 0)
+        await fetch(run, op)
+
+    async def scenario(sim):
+        await sim.until(lambda r: r.ready and any(action.type is COPY for action in r.view.running.values()), 600)
+        sim.submit(cluster("m1", "m2", "w1"))
+        await sim.until(lambda r: r.ready and "w1" in r.view.hosts, 600)
+        assert set(registries(sim)) == {"m1"}
+
+    monkeypatch.setattr(content_ops, "fetch_parts", slowly)
+    simulate(cluster("m1", "m2"), scenario)
+
+
 def copies_beside(sim):
     """The types of the actions that run beside a download of a copy, or begin after one, from now on."""
     beside, has_begun = set(), []
