@@ -8,6 +8,7 @@ import re
 import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
+from itertools import groupby
 from pathlib import Path
 from xml.sax.saxutils import escape
 
@@ -23,6 +24,9 @@ SCREENS = {
     "status-degraded": "",
 }
 """Recording to the line before which its picture ends: a page need not show all of it."""
+LEFT_OUT = {"preflight-failed": ("demo-m", "demo-w2")}
+"""Recording to the beginnings of lines that its picture leaves out."""
+ELLIPSIS = "\x1b[2m…\x1b[0m"
 FILM, FILM_SECONDS, LAST_SECONDS = "creation", 10.0, 4.0
 """The recording that becomes an animation, how long that takes, and how long its last screen stays."""
 
@@ -65,11 +69,13 @@ def pieces(line: str) -> list[Piece]:
     return found
 
 
-def draw(recording: str, until: str = "") -> str:
+def draw(recording: str, until: str = "", left_out: tuple[str, ...] = ()) -> str:
     """A window with the command and the output below it; every piece has its exact width, whatever font is there."""
-    lines = recording.rstrip("\n").split("\n")
+    lines = []
+    for is_left_out, group in groupby(recording.rstrip("\n").split("\n"), lambda line: SGR.sub("", line).startswith(left_out)):
+        lines += [ELLIPSIS] if is_left_out else group
     ends = next((n for n, line in enumerate(lines) if until and SGR.sub("", line) == until), None)
-    shown = [pieces(line) for line in (lines if ends is None else [*lines[:ends], "\x1b[2m…\x1b[0m"])]
+    shown = [pieces(line) for line in (lines if ends is None else [*lines[:ends], ELLIPSIS])]
     return window(lines[0], shown, [text for number, line in enumerate(shown) for text in texts(number, line)])
 
 
@@ -137,7 +143,7 @@ def _width(line: str) -> int:
 def main() -> int:
     """Write, or compare."""
     stale = []
-    drawn = {name: draw((RECORDINGS / f"{name}.txt").read_text(), until) for name, until in SCREENS.items()}
+    drawn = {name: draw((RECORDINGS / f"{name}.txt").read_text(), until, LEFT_OUT.get(name, ())) for name, until in SCREENS.items()}
     drawn[FILM] = animate((RECORDINGS / f"{FILM}.json").read_text())
     for name, wanted in drawn.items():
         picture = PICTURES / f"{name}.svg"

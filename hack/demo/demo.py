@@ -95,6 +95,7 @@ def start_operator(management: plane.Plane, registry: Registry) -> None:
         "SEALCLUSTER_ARCHIVES": str(HOME / "archives"),
         "SEALCLUSTER_INSECURE_REGISTRIES": registry.address,
         "SEALCLUSTER_LOG_FORMAT": "console",
+        "SEALCLUSTER_HEARTBEAT": "default/sealcluster",
         MARK: NAME,
     }
     with LOG.open("wb") as log:

@@ -77,6 +77,11 @@ def test_a_picture_may_end_early_and_says_so() -> None:
     assert "hidden" not in picture
 
 
+def test_a_picture_may_leave_lines_out_and_says_so() -> None:
+    picture = screens.draw("$ x\nm1 hidden\nm2 hidden\nw1 shown\n", left_out=("m",))
+    assert (picture.count("…"), picture.count("hidden"), picture.count("shown")) == (1, 0, 1)
+
+
 def test_there_is_one_for_every_picture() -> None:
     assert {path.stem for path in RECORDINGS} >= set(screens.SCREENS)
 
@@ -102,3 +107,10 @@ def test_a_recorded_status_has_every_condition(name: str) -> None:
     """A condition that was added or renamed since: record anew, make screens."""
     text = SGR.sub("", (ROOT / f"hack/demo/recordings/{name}.txt").read_text())
     assert re.findall(r"^  [✓!·]  (\w+)", text, re.MULTILINE) == [kind.value for kind in ConditionType]
+
+
+@pytest.mark.parametrize("name", ["preflight-failed", "plan-new", "status-ready"])
+def test_a_picture_of_the_quickstart_shows_a_command_of_that_page(name: str) -> None:
+    """A command that was changed since: record anew, make screens."""
+    command = (ROOT / f"hack/demo/recordings/{name}.txt").read_text().splitlines()[0].removeprefix("$ ")
+    assert command in (ROOT / "docs/quickstart.md").read_text().splitlines()
