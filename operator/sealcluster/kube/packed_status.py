@@ -7,21 +7,32 @@ writer of a SealCluster keep it once.
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Mapping
-from typing import Any, NewType
+from dataclasses import dataclass
+from typing import Any
+from weakref import WeakValueDictionary
 
-PackedStatus = NewType("PackedStatus", str)
+
+@dataclass(frozen=True, slots=True, weakref_slot=True)
+class PackedStatus:
+    """A status as JSON."""
+
+    text: str
+
+
+_IN_USE: WeakValueDictionary[str, PackedStatus] = WeakValueDictionary()
+"""The statuses that somebody keeps, by their text. `sys.intern` would never free one in early releases of Python 3.12."""
 
 
 def pack(status: Mapping[str, Any]) -> PackedStatus:
     """Return the status as a text."""
-    return PackedStatus(sys.intern(json.dumps(status, sort_keys=True, separators=(",", ":"), default=dict)))
+    text = json.dumps(status, sort_keys=True, separators=(",", ":"), default=dict)
+    return _IN_USE.setdefault(text, PackedStatus(text))
 
 
 def unpack(status: PackedStatus) -> dict[str, Any]:
     """Return the status that `pack` was given."""
-    found: dict[str, Any] = json.loads(status)
+    found: dict[str, Any] = json.loads(status.text)
     return found
 
 
@@ -33,4 +44,4 @@ def with_packed_status(body: Mapping[str, Any]) -> dict[str, Any]:
 def status_in(body: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return the status of an object, whether it is packed or not; an empty one if there is none."""
     status = body.get("status") or {}
-    return unpack(PackedStatus(status)) if isinstance(status, str) else status
+    return unpack(status) if isinstance(status, PackedStatus) else status
