@@ -17,6 +17,7 @@ from sealcluster.phases.join_control_plane import JOIN
 from sealcluster.phases.keep_images import KeepImages
 from sim.simulate import cluster, simulate
 from simulator.model import content_ops, etc_hosts
+from simulator.model.images import FLANNEL, ROOTFS
 from simulator.model.kube import ModelKube
 from simulator.specs import upgraded
 
@@ -99,13 +100,16 @@ def test_a_slow_copy_does_not_postpone_the_probe_that_ready_waits_for(monkeypatc
         await fetch(run, op)
 
     async def scenario(sim):
-        await sim.until(lambda r: r.ready and any(action.type is COPY for action in r.view.running.values()), 600)
-        sim.submit(cluster("m1", "m2", "w1"))
-        await sim.until(lambda r: r.ready and "w1" in r.view.hosts, 600)
+        await sim.until(lambda r: r.view.initialized and "m2" in sim.kube.proxies, 600)
+        proxy_starts = sim.kube.proxies["m2"] = sim.model.now() + 120  # a host does not probe before its kube-proxy is ready
+        await sim.until(lambda r: any(action.type is COPY for action in r.view.running.values()), 600)
+        report = await sim.until(lambda r: r.ready, 600)
+        assert report.view.network.works
+        assert sim.model.now() - proxy_starts < 30
         assert set(registries(sim)) == {"m1"}
 
     monkeypatch.setattr(content_ops, "fetch_parts", slowly)
-    simulate(cluster("m1", "m2"), scenario)
+    simulate(cluster("m1", "m2", images=[{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": FLANNEL}]), scenario)
 
 
 def copies_beside(sim):

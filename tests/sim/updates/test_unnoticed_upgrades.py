@@ -59,11 +59,21 @@ def test_all_members_take_the_late_patch_before_the_first_upgrade():
     async def scenario(sim):
         await sim.settled()
         steps, watch = started(sim, "patch-etcd", "upgrade"), Watch(sim)
+        pulled_ahead = {}
+
+        def note(report):
+            for action in report.running.values():
+                if action.type.name == "patch-etcd":
+                    pulled_ahead.setdefault(action.host, "etcd:3.5.27-0" in sim.machine(action.host).images)
+
+        sim.each.append(note)
         await sim.apply(at("v1.34.9"))
         watch.stop()
         assert steps[:4] == [*(f"m{n}: update etcd to 3.5.27-0" for n in (1, 2, 3)), "m1: upgrade Kubernetes"]
         assert {etcd_version(sim.machine(name)) for name in HOSTS[:3]} == {(3, 6, 5)}
         assert (watch.most, watch.silent) == (1, 0)
+        for name in ("m2", "m3"):  # they pull it while the host before them takes it
+            assert pulled_ahead[name]
         assert "shutdown-delay-duration" in sim.kube.cluster_configuration
 
     simulate(at("v1.33.4"), scenario)

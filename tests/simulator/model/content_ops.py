@@ -262,7 +262,7 @@ async def pull_images(run: Execution, op: PullImages) -> None:
         raise Failed(1, "crictl: connect: no such file or directory: containerd.sock")
     names = WORKER_IMAGES if op.role == "worker" else KUBEADM_IMAGES
     wanted = [f"{name}:{op.version}" for name in names]
-    wanted += [image.partition("/")[2] if ":" in image.partition("/")[0] else image for image in (*op.images, *op.optional)]
+    wanted += [_without_registry(image) for image in (*op.images, *op.optional)]
     for image in wanted:
         await run.spend(1.0 / len(wanted))
         known = image in machine.images
@@ -272,6 +272,12 @@ async def pull_images(run: Execution, op: PullImages) -> None:
             run.model.ledger.layers_pulled[image] += layer not in op.layers or layer not in machine.store
     for layer in op.layers:
         machine.store.pop(layer, None)
+
+
+def _without_registry(image: str) -> str:
+    """Return the name under which the cluster's registry, the mirror of all others, has this container image."""
+    host, slash, rest = image.partition("/")
+    return rest if slash and (":" in host or host == "registry.k8s.io") else image
 
 
 @simulates(RefreshImages, seconds=(1.0, 10.0))
