@@ -92,10 +92,10 @@ test-integration: $(STAMP)
 test-e2e-core: $(STAMP)
 	$(BIN)/pytest -q -m core tests/e2e
 
-E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 --results $(RESULTS) tests/e2e/$(GROUP)
-E2E_GROUPS = $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/e2e/*/test_*.py)))))
 # One group runs all its tests. The run of all groups leaves out those that have passed with the files that can affect them.
 RESULTS ?= keep
+E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 --results $(RESULTS) tests/e2e/$(GROUP)
+E2E_GROUPS = $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/e2e/*/test_*.py)))))
 e2e: $(STAMP) ## end-to-end tests on lab machines, group by group; resumes (hours). One group, in two labs: make e2e GROUP=scaling LABS=2
 ifdef GROUP
 	@[[ " $(E2E_GROUPS) " == *" $(GROUP) "* ]] || { echo "there is no group $(GROUP); choose one of: $(E2E_GROUPS)"; exit 2; }

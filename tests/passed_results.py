@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 KEEP, RESUME = "keep", "resume"
-ONLY_IF_USED = ("docs/", "hack/bench/", ".github/", *(f"tests/{kind}/" for kind in ("unit", "sim", "simulator", "tooling", "integration")))
-ONLY_IF_USED += ("tests/bench/", "tests/chaos/", "tests/conformance/")
-"""Folders whose files count only for tests that import or name them. Files of any other folder count for all tests."""
+NEVER_USED = ("docs/pictures/", "hack/bench/", ".github/", "mkdocs.yml")
+ONLY_IF_USED = tuple(f"tests/{kind}/" for kind in ("unit", "sim", "simulator", "tooling", "integration", "bench", "chaos", "conformance"))
+"""Folders whose modules count only for the tests that import them. Their other files, and those of other folders, count for all tests."""
 SECONDS = pytest.StashKey[float]()
 KEY = pytest.StashKey[str]()
 SPOILT = pytest.StashKey[bool]()
@@ -80,7 +80,8 @@ RESULTS = pytest.StashKey[Results]()
 def _counts_only_if_used(name):
     is_other_test = name.startswith("tests/e2e/") and Path(name).name.startswith("test_")
     is_page = name.endswith(".md") and not name.startswith(("operator/", "charts/"))
-    return is_other_test or is_page or name.startswith(ONLY_IF_USED)
+    is_other_module = name.endswith(".py") and name.startswith(ONLY_IF_USED)
+    return is_other_test or is_page or is_other_module or name.startswith(NEVER_USED)
 
 
 def pytest_addoption(parser):

@@ -23,7 +23,7 @@ from labkit.built_in import mirror_of
 from labkit.docs import blocks
 from labkit.management import reach_registry
 from labkit.manifests import ROOT
-from labkit.product import LAB_KUBEADM
+from labkit.product import LAB_KUBEADM, touched
 from sealab import faults, mirror, plane
 from sealab.argocd import QUICKEST
 from sealab.gobuild import binary
@@ -108,7 +108,7 @@ def reader(here, tmp_path):
         ("https://git.example/platform/clusters.git", f"file://{home}/remote.git"),
         ("push-operator", f"push-operator --arch amd64 --insecure-registry {registry}"),
         ("registry.example", registry),
-        ("helm install", f"helm install --plain-http --set operator.mirror={for_pods.url}"),
+        ("helm install", f"helm install --plain-http --set operator.mirror={{{for_pods.url}}}"),
         ("--with standard", "--with standard --config-file hack/lab/kubeadm.yaml"),
         ("spec:\n  images:", f"{NESTED}  images:"),
     ]
@@ -126,7 +126,11 @@ def fresh_home(home, key):
         (home / "bin" / tool).symlink_to(binary(tool))
     (home / "bin/python3").symlink_to(Path(sys.executable).resolve())
     (home / ".gitconfig").write_text("[user]\nname = reader\nemail = reader@sealcluster.example\n")
-    subprocess.run(["git", "clone", "--quiet", ROOT, home / "sealcluster"], check=True)
+    # The files that a clone would have after a commit: the result counts for the work tree.
+    listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
+    for name in (name for name in listed.split("\0") if (ROOT / name).is_file()):
+        (home / "sealcluster" / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, home / "sealcluster" / name)
     subprocess.run(["git", "init", "--quiet", "--bare", home / "remote.git"], check=True)
     return home
 
@@ -150,6 +154,7 @@ def test_a_new_user_gets_a_cluster_by_command_by_kubectl_and_by_commit(here, rea
 
     argocd(ManagementCluster.of(here.lab.name, clone / "kubeconfig"), QUICKEST).start()
     follow_the_tutorial(reader, skipped=with_operator)
+    assert [touched(here.lab.machines[name]) for name in ("m5", "m6")] == ["", ""]
 
 
 def follow_the_tutorial(reader, skipped):

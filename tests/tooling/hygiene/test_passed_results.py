@@ -21,6 +21,7 @@ FILES = {
     "tests/unit/topic/helper.py": "import unit.topic.deeper\n",
     "tests/unit/topic/deeper.py": "",
     "tests/unit/topic/test_unit.py": "",
+    "tests/unit/topic/data.yaml": "",
     "operator/sealcluster/script.sh": "",
     "hack/lab/sealab/machines.py": "",
     "hack/bench/bench.py": "",
@@ -82,3 +83,10 @@ def test_leaves_dirt(dirty): pass
     assert ran("resume") == everything
     assert ran("resume") == everything - {"passes"}
     assert ran("keep") == everything
+
+
+@pytest.mark.parametrize(("words", "mode"), [((), "keep"), (("RESULTS=resume",), "resume")])
+def test_make_passes_a_mode_for_one_group(words, mode):
+    command = ["make", "--dry-run", "e2e", "GROUP=scaling", "STAMP=", *words]
+    printed = subprocess.run(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=True).stdout
+    assert set(re.findall(r"--results (\S*) tests/e2e/scaling", printed)) == {mode}
