@@ -31,6 +31,8 @@ NAME = "demo"
 APPLICATION = "hello:v1"
 HOME = paths.DATA / "demo-operator"
 LOG = HOME / "operator.log"
+ARCHIVES = HOME / "archives"
+"""The only folder from which the operator reads bundles."""
 MINUTES = 20
 console = Console(highlight=False, soft_wrap=True)
 
@@ -49,8 +51,9 @@ def up(*, single: bool, upstream: bool = False, observer: Observer | None = None
     """Creates everything, and returns when the cluster is Ready."""
     observer = observer or Observer()
     example = yaml.safe_load((workspace.ROOT / "examples" / ("single.yaml" if single else "ha.yaml")).read_text())
-    source = sources.Upstream(HOME / "upstream") if upstream else sources.Compiled()
+    source = sources.Upstream(ARCHIVES / "upstream") if upstream else sources.Compiled()
     clear()
+    workspace.forget_former_mirror()
     HOME.mkdir(parents=True)
     step("programs and images")
     console.print(source.forecast(), markup=False)
@@ -92,7 +95,7 @@ def start_operator(management: plane.Plane, registry: Registry) -> None:
         "SEALCLUSTER_LISTEN_ADDRESS": "127.0.0.1",
         "SEALCLUSTER_LISTEN_PORT": "0",
         "SEALCLUSTER_STORE": str(HOME / "store"),
-        "SEALCLUSTER_ARCHIVES": str(HOME / "archives"),
+        "SEALCLUSTER_ARCHIVES": str(ARCHIVES),
         "SEALCLUSTER_INSECURE_REGISTRIES": registry.address,
         "SEALCLUSTER_LOG_FORMAT": "console",
         "SEALCLUSTER_HEARTBEAT": "default/sealcluster",

@@ -24,8 +24,14 @@ MIRROR = "SEALCLUSTER_MIRROR"
 
 ENV = """\
 # Shell environment of the demo. Load it with: . build/demo/env
-export PATH={bin}:$PATH KUBECONFIG={kubeconfig} SEALCLUSTER_MIRROR={mirror}
+export PATH={bin}:$PATH KUBECONFIG={kubeconfig} SEALCLUSTER_MIRROR={mirror} DEMO_MIRROR={mirror}
 """
+
+
+def forget_former_mirror() -> None:
+    """Takes the mirror setting out of the environment if an earlier demo's `env` has put it there. That mirror is gone."""
+    if MIRROR in os.environ and os.environ[MIRROR] == os.environ.get("DEMO_MIRROR"):
+        del os.environ[MIRROR]
 
 
 def create(management: plane.Plane, manifest: dict[str, Any]) -> None:
