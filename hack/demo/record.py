@@ -130,10 +130,7 @@ class Recorder(demo.Observer):
         if self._watch is not None:
             self._film(self._watch)
             self._watch.stop()
-        text = json.dumps(self._screens, ensure_ascii=False, indent=0)
-        if found := OURS.search(text):
-            raise LabError(f"recording the creation: it contains the path {found[0]}…")
-        (RECORDINGS / "creation.json").write_text(text + "\n")
+        (RECORDINGS / "creation.json").write_text(json.dumps(self._screens, ensure_ascii=False, indent=0) + "\n")
         self.record("get-ready", f"kubectl get sealcluster {name}")
         faults.power_off(lab, lab.machines["m5"])
         management = demo.plane.Plane.find(demo.NAME)
@@ -142,11 +139,12 @@ class Recorder(demo.Observer):
         self.record("status-degraded", f"kubectl seal status {name}")
 
     def _film(self, watch: Session) -> None:
-        """Keeps the screen without its list of conditions, if it has changed."""
+        """Keeps the screen without its list of conditions, if it has changed. One that names a path is left out, as when a starting pod's error does."""
         lines = watch.now()
         end = next((n for n, line in enumerate(lines) if SGR.sub("", line) == "conditions"), len(lines))
         shown = [line.rstrip() for line in lines[:end]]
-        if any(shown) and (not self._screens or shown != self._screens[-1][1]):
+        has_changed = not self._screens or shown != self._screens[-1][1]
+        if any(shown) and has_changed and not any(map(OURS.search, shown)):
             self._screens.append((round(time.monotonic() - self._began, 1), shown))
 
     def record(self, recording: str, command: str) -> None:

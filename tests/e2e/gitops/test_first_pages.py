@@ -128,9 +128,9 @@ def fresh_home(home, key):
     (home / ".gitconfig").write_text("[user]\nname = reader\nemail = reader@sealcluster.example\n")
     # The files that a clone would have after a commit: the result counts for the work tree.
     listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
-    for name in (name for name in listed.split("\0") if (ROOT / name).is_file()):
+    for name in (name for name in listed.split("\0") if name and (ROOT / name).exists()):
         (home / "sealcluster" / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, home / "sealcluster" / name)
+        shutil.copy(ROOT / name, home / "sealcluster" / name, follow_symlinks=False)
     subprocess.run(["git", "init", "--quiet", "--bare", home / "remote.git"], check=True)
     return home
 
