@@ -10,6 +10,7 @@ import asyncio
 import base64
 import copy
 import tempfile
+import time
 import urllib.parse
 import urllib.request
 from dataclasses import dataclass, field
@@ -30,6 +31,8 @@ from sealcluster.kube.routes import Route, RoutingConnector
 USER_AGENT = "sealcluster"
 ANSWER_LIMIT = 32 << 20
 """Maximum size of an answer in bytes. The largest answer that we request, a page of Nodes, has a tenth of it. A tenant's server could send more."""
+STARTING_SECONDS = 60.0
+"""Time after a broken connection in which a server may be starting. Until it has read its roles, it forbids every request."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +79,8 @@ class Transport:
         self._free_connections = asyncio.Semaphore(configuration.connection_pool_maxsize)
         self._closed = False
         self._token = ""
+        self._broken_at: dict[str, float] = {}
+        """When a connection was last refused or lost, by the server's address and port."""
         self.server: str = configuration.host.rstrip("/")
 
     @classmethod
@@ -130,9 +135,19 @@ class Transport:
         seconds: float = 30.0,
         answer_type: str = "application/json",
     ) -> Answer:
-        """Send one request and read the complete answer, whatever its status. Raises Unavailable without an answer within `seconds`."""
+        """Send one request and read the complete answer, whatever its status.
+
+        Raises Unavailable without an answer within `seconds`, and if a server forbids the request just after it was down.
+        """
         async with self._free_connections:
-            return await self._request(method, url, doing, {"Content-Type": content_type, "Accept": answer_type}, body, seconds)
+            answer = await self._request(method, url, doing, {"Content-Type": content_type, "Accept": answer_type}, body, seconds)
+        if answer.status == 403 and self._may_be_starting(url):
+            raise Unavailable(f"{doing}: forbidden by an API server that was just down, and may not have read its roles yet", answered=True)
+        return answer
+
+    def _may_be_starting(self, url: str) -> bool:
+        broken_at = self._broken_at.get(urllib.parse.urlsplit(url).netloc)
+        return broken_at is not None and time.monotonic() - broken_at < STARTING_SECONDS
 
     async def _request(self, method: str, url: str, doing: str, types: dict[str, str], body: Any, seconds: float) -> Answer:
         headers = {**types, "User-Agent": USER_AGENT, **await self._authorization()}
@@ -151,6 +166,7 @@ class Transport:
         except TimeoutError as error:
             raise Unavailable(f"{doing}: no answer from {self.server} within {seconds:g} s") from error
         except (aiohttp.ClientError, OSError) as error:
+            self._broken_at[urllib.parse.urlsplit(url).netloc] = time.monotonic()
             raise Unavailable(f"{doing}: {error or type(error).__name__}") from error
         except RuntimeError as error:
             if not self._closed:

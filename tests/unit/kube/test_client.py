@@ -5,6 +5,7 @@ import socket
 import pytest
 
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
+from sealcluster.kube import transport
 from sealcluster.kube.client import KubeClient, should_retry
 from sealcluster.kube.errors import Answer, Conflict, NotFound, Refused, Unavailable, error_of
 from sealcluster.kube.resources import NODES, PODS, SEALCLUSTERS, SECRETS
@@ -51,6 +52,17 @@ async def test_a_refused_request_is_not_retried(api: ScriptedAPI, client: KubeCl
     assert isinstance(error.value, TerminalError)
     assert error.value.status == status
     assert len(api.asked) == 1
+
+
+async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(api, client, monkeypatch) -> None:
+    forbidden = refusal(403, "Forbidden", 'secrets "a" is forbidden')
+    api.will(LOST, forbidden, (200, {"kind": "Secret"}), *[forbidden] * 4)
+    assert await client.create(SECRETS, dict(SECRET), "ns") == {"kind": "Secret"}
+    with pytest.raises(Unavailable, match="may not have read its roles yet"):
+        await client.get(SECRETS, "a", "ns")
+    monkeypatch.setattr(transport, "STARTING_SECONDS", 0.0)
+    with pytest.raises(Refused, match="is forbidden"):
+        await client.get(SECRETS, "a", "ns")
 
 
 async def test_get_raises_for_an_absent_object_but_find_and_delete_do_not(api: ScriptedAPI, client: KubeClient) -> None:
