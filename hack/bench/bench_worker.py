@@ -1,7 +1,8 @@
 """The scenario `worker` of `make bench`: how long one more worker takes, beside the last release.
 
 The last release creates a cluster of 3+2. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
-`kubectl apply` until the Node is Ready.
+`kubectl apply` until the Node is Ready. Take the median of three runs: in the first one, the work tree's operator also gives the hosts their copy of the
+cluster images, which the last release does not make.
 """
 
 import json
