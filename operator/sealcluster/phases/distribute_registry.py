@@ -346,9 +346,9 @@ def _next_step_of_copy(view: ClusterView, host: HostView, sources: list[HostView
         if not sources:
             return None
         why = "pulls must go on without the other registry hosts"
-        waiting_for = None if running_job(host, COPY_JOB) else reason_to_postpone_copy(view, sources[0])
         if host.done(COPY_JOB, digest(view.registry_tree.digest_source)):
             return Action(phase, COMMIT, host.name, why=why, job=TREE_JOB, housekeeping=True)
+        waiting_for = None if running_job(host, COPY_JOB) else reason_to_postpone_copy(view, sources[0])
         return Action(
             phase,
             COPY,

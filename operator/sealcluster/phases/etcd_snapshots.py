@@ -40,6 +40,7 @@ from sealcluster.rules.etcd.snapshots import (
     TAKE_FIRST,
     has_failed_snapshot,
     has_healthy_member,
+    is_before_first_snapshot,
     keys_awaiting_snapshot,
     newest_version,
     open_request,
@@ -219,8 +220,8 @@ def _job(view: ClusterView, host: HostView) -> Job:
         keep = max(keep, len(snapshots))  # newer records may keep more of them
     protected = (*spared_snapshots(view, host), *_needed_for_restore(view, host))
     # A new cluster has no workload to spare, and the start of its pods would starve the snapshot that Ready waits for.
-    ends_creation = not any(other.facts is None or other.facts.snapshots for other in view.joined_control_plane)
-    op = TakeSnapshot(newest_version(view), keep, protected, urgent=ends_creation and ready_waits_for(view, host))
+    ends_creation = is_before_first_snapshot(view) and ready_waits_for(view, host)
+    op = TakeSnapshot(newest_version(view), keep, protected, urgent=ends_creation)
     if request := open_request(view, host):
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := keys_awaiting_snapshot(view, host):

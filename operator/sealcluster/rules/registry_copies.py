@@ -11,6 +11,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import TREE_JOB
+from sealcluster.rules.etcd.snapshots import is_before_first_snapshot
 from sealcluster.rules.rollout import flag_check
 
 HEAD_START = 60.0
@@ -35,10 +36,9 @@ def reason_to_postpone_copy(view: ClusterView, source: HostView) -> Wait | None:
 
 def _is_being_created(view: ClusterView) -> bool:
     """Return True if a control-plane host has joined just now, and none has the snapshot with which a creation ends."""
-    hosts = view.joined_control_plane
-    if any(host.facts is None or host.facts.snapshots for host in hosts):
+    if not is_before_first_snapshot(view):
         return False
-    return any(_ran_recently(view, host, step) for host in hosts for step in (INIT_JOB, JOIN_JOB))
+    return any(_ran_recently(view, host, step) for host in view.joined_control_plane for step in (INIT_JOB, JOIN_JOB))
 
 
 def _ran_recently(view: ClusterView, host: HostView, step: str) -> bool:

@@ -75,30 +75,29 @@ def test_copies_and_coredns_follow_an_upgrade():
     simulate(cluster(*HOSTS[:3]), scenario)
 
 
-def test_a_slow_copy_delays_neither_a_join_nor_ready(monkeypatch):
+def delay_copies(monkeypatch, seconds):
+    """Lets each download of a copy of the registry take this much longer."""
     fetch = content_ops.fetch_parts
 
     async def slowly(run, op: FetchParts):
-        await asyncio.sleep(900 if op.places else 0)
+        await asyncio.sleep(seconds if op.places else 0)
         await fetch(run, op)
 
+    monkeypatch.setattr(content_ops, "fetch_parts", slowly)
+
+
+def test_a_slow_copy_delays_neither_a_join_nor_ready(monkeypatch):
     async def scenario(sim):
         report = await sim.until(lambda r: r.ready, 600)
         assert report.conditions[C.REGISTRY_AVAILABLE].message == "served by m1; the registry on m2 is not filled yet"
         await sim.settled()
         assert set(registries(sim)) == {"m1", "m2"}
 
-    monkeypatch.setattr(content_ops, "fetch_parts", slowly)
+    delay_copies(monkeypatch, 900)
     simulate(cluster("m1", "m2"), scenario)
 
 
 def test_a_slow_copy_does_not_postpone_the_probe_that_ready_waits_for(monkeypatch):
-    fetch = content_ops.fetch_parts
-
-    async def slowly(run, op: FetchParts):
-        await asyncio.sleep(3000 if op.places else 0)
-        await fetch(run, op)
-
     async def scenario(sim):
         await sim.until(lambda r: r.view.initialized and "m2" in sim.kube.proxies, 600)
         proxy_starts = sim.kube.proxies["m2"] = sim.model.now() + 120  # a host does not probe before its kube-proxy is ready
@@ -108,7 +107,7 @@ def test_a_slow_copy_does_not_postpone_the_probe_that_ready_waits_for(monkeypatc
         assert sim.model.now() - proxy_starts < 30
         assert set(registries(sim)) == {"m1"}
 
-    monkeypatch.setattr(content_ops, "fetch_parts", slowly)
+    delay_copies(monkeypatch, 3000)
     simulate(cluster("m1", "m2", images=[{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": FLANNEL}]), scenario)
 
 

@@ -90,6 +90,11 @@ def _lacks_first_snapshot(view: ClusterView, host: HostView) -> bool:
     return all(result is not None and result.rc == 0 for result in results)
 
 
+def is_before_first_snapshot(view: ClusterView) -> bool:
+    """Return whether all joined control-plane hosts answer and none has a snapshot, as until a creation ends."""
+    return all(host.facts is not None and not host.facts.snapshots for host in view.joined_control_plane)
+
+
 def without_snapshot(view: ClusterView) -> list[str]:
     """Return the names of the hosts that should have their first snapshot by now, and have none."""
     return [host.name for host in view.joined_control_plane if not host.leaving and _lacks_first_snapshot(view, host)]
