@@ -35,6 +35,10 @@ class BackgroundObserver:
         """The observations that run, or have ended since the last `collect`."""
         return frozenset(self._tasks.values())
 
+    def is_observing(self, host: str) -> bool:
+        """Return True while an observation of this host is under way."""
+        return host in self._tasks
+
     def observe_hosts(self, names: Iterable[str]) -> None:
         """Start to observe these hosts, unless that is already under way."""
         for name in names:

@@ -109,17 +109,19 @@ class Polling:
         busy = not self._scheduler.idle or watching or _is_unhealthy(view)
         if busy and self.settling(view.monotonic):
             return POLL
-        seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(plans)), default=RESYNC)
+        seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(plans, view.monotonic)), default=RESYNC)
         if self._under_repair(view, report):
             seconds = min(seconds, REPAIR)
         repairs = filter(None, (seconds_until_repair(view, host) for host in view.desired))
         return max(0.2, min(seconds, _refresh_interval(view), *repairs))
 
-    def _retry_times(self, plans: Mapping[str, PhasePlan]) -> list[float]:
+    def _retry_times(self, plans: Mapping[str, PhasePlan], now: float) -> list[float]:
         """Return the times at which failed actions and unreachable hosts are to be tried again."""
         held = _waiting_for_people(plans)  # their retries stay due, and would keep the loop at its quickest pace
         actions = [failure.retry_at for key, failure in self._observer.failures.items() if key not in held]
-        hosts = [seen.retry_at for seen in self._observer.observations.values() if seen.error is not None]
+        unreachable = {name: seen for name, seen in self._observer.observations.items() if seen.error is not None}
+        # An attempt that is under way stays due until it ends, which takes long if the host is silent.
+        hosts = [now + POLL if self._background.is_observing(name) else seen.retry_at for name, seen in unreachable.items()]
         return actions + hosts
 
     async def poll(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> None:
@@ -128,8 +130,7 @@ class Polling:
         since_refresh = now - self._refreshed_at
         refresh_is_due = since_refresh >= _refresh_interval(view)
         if report.ready and since_refresh < RESYNC * self._pace.factor():
-            probing = self._observer.network.hosts_to_observe(now)
-            await self._observer.observe_hosts(sorted(probing - self._scheduler.hosts))
+            await self._observer.observe_hosts(sorted(self._hosts_to_probe(now)))
             await self._observer.observe_cluster()  # nothing else is going on that could wait for this
             return
         if report.ready:

@@ -132,3 +132,16 @@ def test_a_deleted_kubeconfig_comes_back_when_the_records_are_read(others, round
         assert sim.management.kubeconfig is not None
 
     simulate(scenario, others)
+
+
+def test_a_silent_host_does_not_make_the_engine_plan_more_often_than_a_change_does():
+    async def scenario(sim):
+        sim.model.power_off(sim.model.machine("w1"))
+        await asyncio.sleep(600)
+        reports = sim.operators[-1].reports
+        before = len(reports)
+        await asyncio.sleep(1200)
+        moments = [report.view.monotonic for report in reports[before:]]
+        assert min(later - earlier for earlier, later in zip(moments, moments[3:], strict=False)) >= polling.POLL
+
+    simulate(scenario)
