@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import sys
 from collections.abc import Iterable
 
+from sealcluster.core.digest import digest
 from sealcluster.core.errors import SealError
 from sealcluster.engine import Report
 from sealcluster.kube.management import KubeManagement
@@ -25,8 +25,8 @@ class PreflightLog:
     def __init__(self, management: KubeManagement) -> None:
         self._management = management
         self._compared_at = float("-inf")
-        self._stored: frozenset[tuple[str, str, bool]] | None = None
-        """Results in the Secret; None if unknown, as after the start of the operator."""
+        self._stored: str | None = None
+        """Digest of the results in the Secret; None if unknown, as after the start of the operator."""
         self._task: asyncio.Task[None] | None = None
 
     def report(self, report: Report) -> None:
@@ -52,13 +52,13 @@ class PreflightLog:
         except SealError as error:
             log.warning("writing the preflight report: %s; retrying", error)
 
-    async def _load(self) -> frozenset[tuple[str, str, bool]]:
-        """Results that an earlier operator stored."""
+    async def _load(self) -> str:
+        """Return the digest of the results that an earlier operator stored; empty if there are none."""
         text = await self._management.load_preflight()
         try:
-            return _results(loads(text).checks) if text is not None else frozenset()
+            return _results(loads(text).checks) if text is not None else ""
         except ValueError:  # damaged: it is written again
-            return frozenset()
+            return ""
 
     async def stop(self) -> None:
         """Wait for the last write, so that it cannot follow the removal of the Secrets."""
@@ -66,5 +66,6 @@ class PreflightLog:
             await asyncio.wait({self._task})
 
 
-def _results(checks: Iterable[Check]) -> frozenset[tuple[str, str, bool]]:
-    return frozenset((sys.intern(check.host), sys.intern(check.id), check.ok) for check in checks)
+def _results(checks: Iterable[Check]) -> str:
+    """Return a digest of which checks have passed and which have failed on each host."""
+    return digest(*sorted({f"{check.host} {check.id} {check.ok}" for check in checks}))

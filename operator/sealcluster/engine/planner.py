@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
+from functools import lru_cache
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError
@@ -27,13 +28,11 @@ class Planner:
     """Plans with the phases that build a cluster, or with those that delete it."""
 
     def __init__(self, phases: Sequence[Phase]) -> None:
-        self._build = {phase.name: phase for phase in phases}
-        self._teardown = {phase.name: phase for phase in TEARDOWN}
-        self.phases: Mapping[str, Phase] = {**self._teardown, **self._build}
+        self._build = _by_name(tuple(phases))
+        self._teardown = _by_name(TEARDOWN)
+        self.phases = _by_name((*TEARDOWN, *phases))
         """All phases by name."""
-        self.exclusive_jobs = frozenset().union(*(p.exclusive_jobs for p in self.phases.values()))
-        self.parallel_jobs = frozenset().union(*(p.parallel_jobs for p in self.phases.values()))
-        self.background_jobs = frozenset().union(*(p.background_jobs for p in self.phases.values()))
+        self.exclusive_jobs, self.parallel_jobs, self.background_jobs = _jobs_of((*TEARDOWN, *phases))
         self._logged: AbstractSet[str] = frozenset()
 
     def plans(self, view: ClusterView) -> dict[str, PhasePlan]:
@@ -62,6 +61,22 @@ class Planner:
     def is_teardown(self, name: str) -> bool:
         """Return True for a phase that runs only while the cluster is being deleted."""
         return name in self._teardown
+
+
+@lru_cache
+def _by_name(phases: tuple[Phase, ...]) -> Mapping[str, Phase]:
+    """Return the phases by their names. The planners of all clusters share the result."""
+    return {phase.name: phase for phase in phases}
+
+
+@lru_cache
+def _jobs_of(phases: tuple[Phase, ...]) -> tuple[frozenset[str], frozenset[str], frozenset[str]]:
+    """Return the exclusive, the parallel and the background jobs of these phases. The planners of all clusters share the result."""
+    return (
+        frozenset().union(*(phase.exclusive_jobs for phase in phases)),
+        frozenset().union(*(phase.parallel_jobs for phase in phases)),
+        frozenset().union(*(phase.background_jobs for phase in phases)),
+    )
 
 
 def all_actions(plans: Mapping[str, PhasePlan]) -> Iterator[Action]:
