@@ -41,8 +41,9 @@ class Unavailable(TransientError):
         retryable: bool = True,
         retry_after: float | None = None,
         causes: tuple[str, ...] = (),
+        remedy: str = "check that the API server is reachable",
     ) -> None:
-        super().__init__(message, remedy=worded("check that the API server is reachable{}", retried("; the request is retried")))
+        super().__init__(message, remedy=worded(remedy + "{}", retried("; the request is retried")))
         self.answered = answered
         self.retry_after = retry_after
         self.retryable = retryable

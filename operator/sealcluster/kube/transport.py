@@ -142,7 +142,8 @@ class Transport:
         async with self._free_connections:
             answer = await self._request(method, url, doing, {"Content-Type": content_type, "Accept": answer_type}, body, seconds)
         if answer.status == 403 and self._may_be_starting(url):
-            raise Unavailable(f"{doing}: forbidden by an API server that was just down, and may not have read its roles yet", answered=True)
+            message = f"{doing}: forbidden by an API server that was just down, and may not have read its roles yet"
+            raise Unavailable(message, answered=True, remedy="if this lasts, grant this verb in the operator's Role")
         return answer
 
     def _may_be_starting(self, url: str) -> bool:

@@ -58,8 +58,9 @@ async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(
     forbidden = refusal(403, "Forbidden", 'secrets "a" is forbidden')
     api.will(LOST, forbidden, (200, {"kind": "Secret"}), *[forbidden] * 4)
     assert await client.create(SECRETS, dict(SECRET), "ns") == {"kind": "Secret"}
-    with pytest.raises(Unavailable, match="may not have read its roles yet"):
+    with pytest.raises(Unavailable, match="may not have read its roles yet") as raised:
         await client.get(SECRETS, "a", "ns")
+    assert "grant this verb" in raised.value.remedy
     monkeypatch.setattr(transport, "STARTING_SECONDS", 0.0)
     with pytest.raises(Refused, match="is forbidden"):
         await client.get(SECRETS, "a", "ns")
