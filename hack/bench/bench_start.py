@@ -10,7 +10,8 @@ import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
 from bench_line import ROOT, source_of
@@ -48,27 +49,15 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
     with (
         mirror_of(KUBERNETES, add_ons=list(STANDARD)) as mirror,
         source_of(BASELINE) as baseline,
-        tempfile.TemporaryDirectory(dir=paths.CACHE) as folder,
+        managed_lab(LAB, ["m1"], (), show_log=timeline, SEALCLUSTER_MIRROR=mirror.url) as managed,
     ):
-        operator = None
-        try:
-            lab, management = Lab.up(LAB, [MachineSpec("m1")]), plane.Plane.up(LAB)
-            operator = Operator(management, Path(folder), SEALCLUSTER_MIRROR=mirror.url)
-            managed = Managed(management, Site(lab, serve(LAB, lab.bridge_address, ()), Path(folder)), operator)
-            cluster = _create(managed)
-            for _ in range(runs):
-                result: dict[str, float] = {}
-                for name, source in (("product", ROOT / "operator"), ("baseline", baseline)):
-                    result |= {f"{name}_{key}": value for key, value in _start(managed, cluster, mirror, source).items()}
-                results.append(result | {"ratio": result["product_s"] / result["baseline_s"]})
-                print(json.dumps({"scenario": "start", **{key: round(value, 2) for key, value in results[-1].items()}}), file=sys.stderr)
-        finally:
-            if operator is not None:
-                operator.kill()
-                if timeline:
-                    print(operator.log.read_text(errors="replace"), file=sys.stderr)
-            plane.down(LAB)
-            take_down(LAB)
+        cluster = _create(managed)
+        for _ in range(runs):
+            result: dict[str, float] = {}
+            for name, source in (("product", ROOT / "operator"), ("baseline", baseline)):
+                result |= {f"{name}_{key}": value for key, value in _start(managed, cluster, mirror, source).items()}
+            results.append(result | {"ratio": result["product_s"] / result["baseline_s"]})
+            print(json.dumps({"scenario": "start", **{key: round(value, 2) for key, value in results[-1].items()}}), file=sys.stderr)
     return {key: statistics.median(result[key] for result in results) for key in results[0]}
 
 
@@ -78,11 +67,31 @@ def lines(figures: dict[str, float]) -> Iterator[str]:
         yield f"a new operator's first action, {title + ':':44}{figures[key]:7.2f}"
 
 
+@contextmanager
+def managed_lab(name: str, machines: Sequence[str], images: tuple[str, ...], *, show_log: bool, **settings: str) -> Iterator[Managed]:
+    """Yields fresh machines, a registry with these images, and a management plane whose operator is yet to start. Removes all in the end."""
+    with tempfile.TemporaryDirectory(dir=paths.CACHE) as folder:
+        operator = None
+        try:
+            lab, management = Lab.up(name, [MachineSpec(machine) for machine in machines]), plane.Plane.up(name)
+            site = Site(lab, serve(name, lab.bridge_address, images), Path(folder))
+            operator = Operator(management, Path(folder), site.registry.address, **settings)
+            managed = Managed(management, site, operator)
+            management.install(ROOT / "crds", "/apis/sealcluster.io/v1alpha1/sealclusters")
+            managed.secret("lab-ssh", ssh_privatekey=site.key.read_text())
+            yield managed
+        finally:
+            if operator is not None:
+                operator.kill()
+                if show_log:
+                    print(operator.log.read_text(errors="replace"), file=sys.stderr)
+            plane.down(name)
+            take_down(name)
+
+
 def _create(managed: Managed) -> Cluster:
     """Lets the operator of the work tree create the cluster."""
     pretend_queue(managed.site.lab.machines.values())
-    managed.plane.install(ROOT / "crds", "/apis/sealcluster.io/v1alpha1/sealclusters")
-    managed.kubectl("create", "secret", "generic", "lab-ssh", f"--from-file=ssh-privatekey={managed.site.key}")
     managed.operator.start()
     document = managed.site.document(["m1"], images=())
     refs = {"kubernetes": f"kubernetes:{KUBERNETES}", "flannel": FLANNEL, **STANDARD}

@@ -1,27 +1,22 @@
 """The scenario `worker` of `make bench`: how long one more worker takes, beside the last release.
 
 The last release creates a cluster of 3+2. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
-`kubectl apply` until the Node is Ready. Take the median of three runs: in the first one, the work tree's operator also gives the hosts their copy of the
-cluster images, which the last release does not make.
+`kubectl apply` until the Node is Ready.
 """
 
 import json
 import statistics
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from bench_line import ROOT, source_of
-from bench_start import BASELINE
+from bench_start import BASELINE, managed_lab
 
 from labkit.operator_process import Operator
-from labkit.product import IMAGES, Managed, Site, wait_for
-from sealab import paths, plane
-from sealab.machines import Lab, MachineSpec, take_down
-from sealab.registry import serve
+from labkit.product import IMAGES, Managed, wait_for
 
 LAB = "bench-worker"
 MASTERS, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
@@ -33,28 +28,18 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
     """Returns the median of each figure, and prints each run to stderr. With `timeline`, the operators' logs go there too."""
     spares = [f"x{number}" for number in range(1, 2 * runs + 1)]
     results = []
-    with source_of(BASELINE) as baseline, tempfile.TemporaryDirectory(dir=paths.CACHE) as folder:
-        operator = None
-        try:
-            lab, management = Lab.up(LAB, [MachineSpec(name) for name in (*MASTERS, *WORKERS, *spares)]), plane.Plane.up(LAB)
-            site = Site(lab, serve(LAB, lab.bridge_address, IMAGES), Path(folder))
-            operator = Operator(management, Path(folder), site.registry.address, PYTHONPATH=str(baseline))
-            managed = Managed(management, site, operator)
-            document = _create(managed)
-            for number in range(runs):
-                turns = [("baseline_s", baseline), ("product_s", ROOT / "operator")]
-                if number % 2:
-                    turns.reverse()  # each worker makes the cluster a little busier
-                result = {key: _add_worker(managed, document, spares.pop(0), source) for key, source in turns}
-                results.append(result | {"ratio": result["product_s"] / result["baseline_s"]})
-                print(json.dumps({"scenario": "worker", **{key: round(value, 2) for key, value in results[-1].items()}}), file=sys.stderr)
-        finally:
-            if operator is not None:
-                operator.kill()
-                if timeline:
-                    print(operator.log.read_text(errors="replace"), file=sys.stderr)
-            plane.down(LAB)
-            take_down(LAB)
+    with (
+        source_of(BASELINE) as baseline,
+        managed_lab(LAB, (*MASTERS, *WORKERS, *spares), IMAGES, show_log=timeline, PYTHONPATH=str(baseline)) as managed,
+    ):
+        document = _create(managed)
+        for number in range(runs):
+            turns = [("baseline_s", baseline), ("product_s", ROOT / "operator")]
+            if number % 2:
+                turns.reverse()  # each worker makes the cluster a little busier
+            result = {key: _add_worker(managed, document, spares.pop(0), source) for key, source in turns}
+            results.append(result | {"ratio": result["product_s"] / result["baseline_s"]})
+            print(json.dumps({"scenario": "worker", **{key: round(value, 2) for key, value in results[-1].items()}}), file=sys.stderr)
     return {key: statistics.median(result[key] for result in results) for key in results[0]}
 
 
@@ -66,8 +51,6 @@ def lines(figures: dict[str, float]) -> Iterator[str]:
 
 def _create(managed: Managed) -> dict[str, Any]:
     """Lets the operator create the cluster, and returns its manifest."""
-    managed.plane.install(ROOT / "crds", "/apis/sealcluster.io/v1alpha1/sealclusters")
-    managed.secret("lab-ssh", ssh_privatekey=managed.site.key.read_text())
     managed.operator.start()
     document = managed.site.document(MASTERS, WORKERS)
     managed.apply(document)
