@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
 from sealcluster.core.errors import Fenced, SealError, StateConflict
@@ -77,13 +77,10 @@ class Scheduler:
         for action in self.running.values():
             by_host.setdefault(action.host, []).append(action)
         acting = {name for name in plans if self._planner.may_act(view, name)}
-        # Those that yield come last, so that they see the actions which start in this pass.
-        for action in sorted(planned, key=lambda action: _yields_to_joins(view, action)):
+        for action in planned:
             if action.phase not in acting or action.waiting_for:
                 continue
             if action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
-                continue
-            if _yields_to_joins(view, action) and _sets_up_host(view, self.changing.values()):
                 continue
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):
                 self.blocked.add(action.host)
@@ -261,14 +258,3 @@ class Scheduler:
             observer.drained.add,
             remember_differences,
         )
-
-
-def _yields_to_joins(view: ClusterView, action: Action) -> bool:
-    """Return True for an upload to a member that Ready does not need. It would take the network from a host that joins."""
-    return action.housekeeping and action.upload and view.joined(view.hosts[action.host])
-
-
-def _sets_up_host(view: ClusterView, actions: Iterable[Action]) -> bool:
-    """Return True if one of these actions runs on a host of the spec that has not joined yet."""
-    hosts = (view.hosts.get(action.host) for action in actions)
-    return any(host is not None and not host.leaving and not view.joined(host) for host in hosts)

@@ -210,29 +210,6 @@ def test_a_cluster_of_the_last_release_gets_its_copy_on_request_or_with_a_change
     clock.run(main(), limit=100_000)
 
 
-@pytest.mark.parametrize("can_join", [True, False])
-def test_the_first_copy_of_an_older_cluster_yields_to_a_worker_only_while_that_is_being_set_up(can_join):
-    async def main():
-        sim = await restore(Path(__file__).parents[2] / "golden/releases/576c959d/highly-available")
-        try:
-            sim.start()
-            await sim.until(scenarios.ready, 600)
-            earlier = len(sim.model.ledger.trace)
-            spec = sim.desired.spec.dump()
-            spec["hosts"] += cluster("m1", "w9").dump()["hosts"][1:]
-            sim.submit(sim.desired.spec.model_validate(spec))
-            if not can_join:
-                sim.model.power_off(sim.model.machine("w9"))
-            await asyncio.sleep(600)
-            join, copy = "w9: end kubeadm-join", "start keep-images"
-            steps = [step for line in sim.model.ledger.trace[earlier:] for step in (join, copy) if step in line]
-            assert steps == ([join, copy] if can_join else [copy])
-        finally:
-            await sim.end()
-
-    clock.run(main(), limit=100_000)
-
-
 def registry_on(worker, version="v1.34.4"):
     return cluster("m1", worker, roles={worker: ["worker", "registry"]}, images=images(version))
 

@@ -26,9 +26,11 @@ restart_kubelet() {
 	systemctl daemon-reload
 	systemctl reset-failed kubelet.service 2>/dev/null
 	output=$(systemctl restart kubelet.service 2>&1) || fail "restarting kubelet: $output"
-	for _ in $(seq 80); do
+	seconds=0
+	while [ "$seconds" -lt 20 ]; do
 		[ "$(systemctl show -p NRestarts --value kubelet.service)" = 0 ] || fail "kubelet does not start: $(kubelet_reason -n 400)"
 		if awk '$4 == "0A" && $2 ~ /:2808$/ { found = 1 } END { exit !found }' "$R/proc/net/tcp"; then return; fi
-		sleep 0.25
+		sleep 1
+		seconds=$((seconds + 1))
 	done
 }
