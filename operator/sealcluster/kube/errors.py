@@ -14,6 +14,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -22,6 +23,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import retried, worded
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 
+_NO_ROLE = re.compile(r'forbidden: User "[^"]*" cannot ')
 _LONGEST_MESSAGE = 1000
 _LONGEST_RETRY_AFTER = 30.0
 
@@ -94,6 +96,11 @@ class Answer:
         except (ValueError, RecursionError):
             return {}
         return data if isinstance(data, dict) and data.get("kind") == "Status" else {}
+
+    @property
+    def lacks_role(self) -> bool:
+        """True if the server's authorization has refused the request. Webhooks and quotas answer with 403 too."""
+        return self.status == 403 and _NO_ROLE.search(str(self.status_object().get("message"))) is not None
 
     def retry_after(self) -> float | None:
         """Seconds from the Retry-After header, up to a limit; None if it is absent or a date."""

@@ -25,7 +25,7 @@ from kubernetes.aio.config import ConfigException, load_incluster_config, load_k
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
-from sealcluster.kube.errors import Answer, Unavailable
+from sealcluster.kube.errors import Answer, Unavailable, error_of
 from sealcluster.kube.routes import Route, RoutingConnector
 
 USER_AGENT = "sealcluster"
@@ -80,7 +80,7 @@ class Transport:
         self._closed = False
         self._token = ""
         self._broken_at: dict[str, float] = {}
-        """When a connection was last refused or lost, by the server's address and port."""
+        """When a connection was last refused, lost or silent, by the server's address and port."""
         self.server: str = configuration.host.rstrip("/")
 
     @classmethod
@@ -137,14 +137,17 @@ class Transport:
     ) -> Answer:
         """Send one request and read the complete answer, whatever its status.
 
-        Raises Unavailable without an answer within `seconds`, and if a server forbids the request just after it was down.
+        Raises Unavailable without an answer within `seconds`, and if a server finds no role for the request just after it was down.
         """
         async with self._free_connections:
             answer = await self._request(method, url, doing, {"Content-Type": content_type, "Accept": answer_type}, body, seconds)
-        if answer.status == 403 and self._may_be_starting(url):
-            message = f"{doing}: forbidden by an API server that was just down, and may not have read its roles yet"
+        if answer.lacks_role and self._may_be_starting(url):
+            message = f"{error_of(answer, doing).message}; the API server was just down, and may not have read its roles yet"
             raise Unavailable(message, answered=True, remedy="if this lasts, grant this verb in the operator's Role")
         return answer
+
+    def _record_break(self, url: str) -> None:
+        self._broken_at[urllib.parse.urlsplit(url).netloc] = time.monotonic()
 
     def _may_be_starting(self, url: str) -> bool:
         broken_at = self._broken_at.get(urllib.parse.urlsplit(url).netloc)
@@ -165,9 +168,10 @@ class Transport:
         except aiohttp.ClientConnectorCertificateError as error:
             raise Unavailable(f"{doing}: the server's certificate is not valid: {error.certificate_error}", retryable=False) from error
         except TimeoutError as error:
+            self._record_break(url)
             raise Unavailable(f"{doing}: no answer from {self.server} within {seconds:g} s") from error
         except (aiohttp.ClientError, OSError) as error:
-            self._broken_at[urllib.parse.urlsplit(url).netloc] = time.monotonic()
+            self._record_break(url)
             raise Unavailable(f"{doing}: {error or type(error).__name__}") from error
         except RuntimeError as error:
             if not self._closed:

@@ -1,6 +1,7 @@
 """How the client handles failures of the API server."""
 
 import socket
+from unittest.mock import patch
 
 import pytest
 
@@ -54,16 +55,35 @@ async def test_a_refused_request_is_not_retried(api: ScriptedAPI, client: KubeCl
     assert len(api.asked) == 1
 
 
+NO_ROLE = refusal(403, "Forbidden", 'secrets "a" is forbidden: User "operator" cannot get resource "secrets" in API group ""')
+
+
 async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(api, client, monkeypatch) -> None:
-    forbidden = refusal(403, "Forbidden", 'secrets "a" is forbidden')
-    api.will(LOST, forbidden, (200, {"kind": "Secret"}), *[forbidden] * 4)
+    api.will(LOST, NO_ROLE, (200, {"kind": "Secret"}), *[NO_ROLE] * 4)
     assert await client.create(SECRETS, dict(SECRET), "ns") == {"kind": "Secret"}
-    with pytest.raises(Unavailable, match="may not have read its roles yet") as raised:
+    with pytest.raises(Unavailable, match=r"cannot get resource .* may not have read its roles yet") as raised:
         await client.get(SECRETS, "a", "ns")
     assert "grant this verb" in raised.value.remedy
     monkeypatch.setattr(transport, "STARTING_SECONDS", 0.0)
     with pytest.raises(Refused, match="is forbidden"):
         await client.get(SECRETS, "a", "ns")
+
+
+async def test_a_server_that_was_silent_may_be_starting_too(api, client) -> None:
+    with patch.object(api.transport._rest, "request", side_effect=TimeoutError), pytest.raises(Unavailable, match="no answer"):
+        await client.get(SECRETS, "a", "ns")
+    api.will(NO_ROLE, (200, {"kind": "Secret"}))
+    assert await client.get(SECRETS, "a", "ns") == {"kind": "Secret"}
+
+
+@pytest.mark.parametrize(
+    "words",
+    ['secrets "a" is forbidden: exceeded quota: secrets', 'admission webhook "labels.example" denied the request: no owner'],
+)
+async def test_quotas_and_webhooks_are_believed_just_after_a_restart(api, client, words) -> None:
+    api.will(LOST, refusal(403, "Forbidden", words))
+    with pytest.raises(Refused, match=words):
+        await client.create(SECRETS, dict(SECRET), "ns")
 
 
 async def test_get_raises_for_an_absent_object_but_find_and_delete_do_not(api: ScriptedAPI, client: KubeClient) -> None:
