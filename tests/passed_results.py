@@ -1,4 +1,4 @@
-"""Keeps the results of end-to-end tests, so that `make e2e` runs only those that have not passed with the present files.
+"""Keeps the results of end-to-end tests, so that `make e2e` runs only the files in which one has not passed with the present tree.
 
 A result survives edits that cannot affect its test: those of other tests, of benchmarks, and of pages that the test does not name.
 """
@@ -85,7 +85,9 @@ def _counts_only_if_used(name):
 
 
 def pytest_addoption(parser):
-    parser.addoption("--results", choices=(KEEP, RESUME), help="keep which tests pass; resume also leaves out those that have passed")
+    parser.addoption(
+        "--results", choices=(KEEP, RESUME), help="keep which tests pass; resume also leaves out files whose tests have all passed"
+    )
 
 
 def pytest_collection_modifyitems(config, items):
@@ -95,7 +97,9 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         item.stash[KEY] = results.key(_name(item).partition("::")[0])
     if config.getoption("--results") == RESUME:
-        passed = [item for item in items if results.has_passed(_name(item), item.stash[KEY])]
+        # The tests of a file may share a cluster, and judge what the earlier ones have done to it.
+        unfinished = {item.path for item in items if not results.has_passed(_name(item), item.stash[KEY])}
+        passed = [item for item in items if item.path not in unfinished]
         config.hook.pytest_deselected(items=passed)
         items[:] = [item for item in items if item not in passed]
 

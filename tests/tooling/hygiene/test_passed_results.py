@@ -59,19 +59,15 @@ def test_a_result_survives_only_the_edits_that_cannot_affect_its_test(tmp_path):
 
 
 @pytest.mark.thorough
-def test_only_tests_that_have_passed_with_their_teardown_are_left_out(tmp_path):
-    tests = """\
-import pytest
-@pytest.fixture
-def dirty():
-    yield
-    raise OSError
-def test_passes(): pass
-def test_fails(): assert False
-def test_skips(): pytest.skip()
-def test_leaves_dirt(dirty): pass
-"""
-    tree(tmp_path, {TEST: tests, "pytest.ini": "[pytest]\naddopts = -p no:cacheprovider -p passed_results\n"})
+def test_only_files_whose_tests_have_all_passed_with_their_teardown_are_left_out(tmp_path):
+    tests = {
+        "passes": "def test_passes(): pass",
+        "fails": "def test_earlier_stage(): pass\ndef test_fails(): assert False",
+        "skips": "def test_skips(): pytest.skip()",
+        "leaves_dirt": "@pytest.fixture\ndef dirty():\n    yield\n    raise OSError\ndef test_leaves_dirt(dirty): pass",
+    }
+    files = {f"tests/e2e/group/test_{name}.py": f"import pytest\n{text}\n" for name, text in tests.items()}
+    tree(tmp_path, files | {"pytest.ini": "[pytest]\naddopts = -p no:cacheprovider -p passed_results\n"})
 
     def ran(mode):
         command = [sys.executable, "-m", "pytest", "-v", "--results", mode]
@@ -79,7 +75,7 @@ def test_leaves_dirt(dirty): pass
         printed = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False).stdout
         return set(re.findall(r"::test_(\w+) [A-Z]", printed))
 
-    everything = {"passes", "fails", "skips", "leaves_dirt"}
+    everything = {*tests, "earlier_stage"}
     assert ran("resume") == everything
     assert ran("resume") == everything - {"passes"}
     assert ran("keep") == everything
