@@ -141,3 +141,11 @@ def test_the_readme_shows_the_minimal_example_and_the_columns_of_kubectl() -> No
     assert manifest in readme
     recorded = (ROOT / "hack/demo/recordings/get-ready.txt").read_text().splitlines()[1]
     assert recorded.split() in [line.split() for line in readme.splitlines()]
+
+
+def test_the_tutorial_does_not_take_over_the_cluster_of_the_quickstart():
+    texts = [(ROOT / "docs" / page).read_text() for page in ("quickstart.md", "argocd-tutorial.md")]
+    quickstart, tutorial = (set(re.findall(r"kubectl -n (\S+) wait --for=condition=Ready (\S+)", text)) for text in texts)
+    assert quickstart
+    assert tutorial
+    assert quickstart.isdisjoint(tutorial)
