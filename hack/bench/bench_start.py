@@ -22,7 +22,7 @@ from labkit.cluster import Cluster
 from labkit.operator_process import Operator
 from labkit.product import Managed, Site, wait_for
 from sealab import paths, plane
-from sealab.machines import Lab, MachineSpec, take_down
+from sealab.machines import Lab, Machine, MachineSpec, take_down
 from sealab.mirror import FLANNEL, Mirror
 from sealab.registry import serve
 from sealab.versions import KUBERNETES
@@ -98,9 +98,13 @@ def _create(managed: Managed) -> Cluster:
     document["spec"]["images"] = [{"name": name, "ref": ref} for name, ref in refs.items()]
     managed.apply(document)
     managed.ready()
-    machine = managed.site.lab.machines["m1"]
-    wait_for("the host's copy", lambda: machine.exec(HAS_COPY, check=False).returncode == 0, 600)
+    await_copy(managed.site.lab.machines["m1"])
     return managed.cluster()
+
+
+def await_copy(machine: Machine) -> None:
+    """Waits until the machine has its copy of the cluster images."""
+    wait_for("the host's copy", lambda: machine.exec(HAS_COPY, check=False).returncode == 0, 600)
 
 
 def _start(managed: Managed, cluster: Cluster, mirror: Mirror, source: Path) -> dict[str, float]:
