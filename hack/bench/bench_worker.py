@@ -1,6 +1,6 @@
-"""The scenario `worker` of `make bench`: how long one more worker takes, beside the last release.
+"""The scenario `worker` of `make bench`: how long one more worker takes, beside the build `576c959d`.
 
-The last release creates a cluster of 3+2. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
+That build creates a cluster of 3+2. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
 `kubectl apply` until the Node is Ready. Before the first turn, the hosts get their copy of the cluster images, which `576c959d` does not make.
 """
 
@@ -46,7 +46,7 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
 
 def lines(figures: dict[str, float]) -> Iterator[str]:
     """Yields one line with the figures."""
-    times = f"{figures['product_s']:.1f} s, and {figures['baseline_s']:.1f} s with the last release"
+    times = f"{figures['product_s']:.1f} s, and {figures['baseline_s']:.1f} s with {BASELINE}"
     yield f"one more worker: {times}; ratio {figures['ratio']:.2f} (target: 0.6)"
 
 
