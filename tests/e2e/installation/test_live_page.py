@@ -97,7 +97,8 @@ async def test_200_clusters_and_500_hosts_are_drawn_in_under_a_second() -> None:
 async def test_it_shows_a_cluster_that_is_made_loses_a_worker_and_is_updated(managed, fault, tmp_path: Path) -> None:
     port = free_port()
     self_signed(tmp_path / "tls")
-    here = await asyncio.to_thread(managed, 3, SEALCLUSTER_UI_TLS=str(tmp_path / "tls"), SEALCLUSTER_UI_PORT=str(port))
+    page_settings = {"SEALCLUSTER_UI_TLS": str(tmp_path / "tls"), "SEALCLUSTER_UI_PORT": str(port)}
+    here = await asyncio.to_thread(managed, 3, SEALCLUSTER_HEARTBEAT="default/sealcluster", **page_settings)
     for words in (
         ("create", "serviceaccount", "viewer"),
         ("create", "role", "viewer", "--verb=list", "--resource=sealclusters"),
