@@ -1,6 +1,6 @@
 """The scenario `start` of `make bench`: how soon a new operator with an empty store acts, beside the last release.
 
-One machine has the images of the README's command. While no operator runs, an add-on's Deployment is deleted. The clock runs
+One machine has Flannel and two add-ons. While no operator runs, an add-on's Deployment is deleted. The clock runs
 from the start of the operator's process until it logs the repair, which is its first action, and on until the Deployment is back.
 """
 
@@ -26,9 +26,12 @@ from sealab.machines import Lab, Machine, MachineSpec, take_down
 from sealab.mirror import FLANNEL, Mirror
 from sealab.registry import serve
 from sealab.versions import KUBERNETES
+from sealcluster.api import RETRY_ANNOTATION
 
 LAB = "bench-start"
 BASELINE = "576c959d"
+ADD_ONS = {name: STANDARD[name] for name in ("local-path", "metrics-server")}
+"""The standard add-ons whose versions the baseline has too."""
 DEPLOYMENT = ("deployment", "metrics-server", "-n", "kube-system")
 HAS_COPY = "cd /var/lib/sealcluster/store && cat ../kept/* | xargs ls && ls ../kept/*"
 FIGURES = (
@@ -47,9 +50,9 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
     """Returns the median of each figure, and prints each run to stderr. With `timeline`, the operators' logs go there too."""
     results = []
     with (
-        mirror_of(KUBERNETES, add_ons=list(STANDARD)) as mirror,
+        mirror_of(KUBERNETES, add_ons=list(ADD_ONS)) as mirror,
         source_of(BASELINE) as baseline,
-        managed_lab(LAB, ["m1"], (), show_log=timeline, SEALCLUSTER_MIRROR=mirror.url) as managed,
+        managed_lab(LAB, ["m1"], (), show_log=timeline, SEALCLUSTER_MIRROR=mirror.url, PYTHONPATH=str(baseline)) as managed,
     ):
         cluster = _create(managed)
         for _ in range(runs):
@@ -90,14 +93,19 @@ def managed_lab(name: str, machines: Sequence[str], images: tuple[str, ...], *, 
 
 
 def _create(managed: Managed) -> Cluster:
-    """Lets the operator of the work tree create the cluster."""
+    """Lets the older operator create the cluster, because it cannot read newer recipes. That of the work tree adds the copy of the images."""
     pretend_queue(managed.site.lab.machines.values())
     managed.operator.start()
     document = managed.site.document(["m1"], images=())
-    refs = {"kubernetes": f"kubernetes:{KUBERNETES}", "flannel": FLANNEL, **STANDARD}
+    refs = {"kubernetes": f"kubernetes:{KUBERNETES}", "flannel": FLANNEL, **ADD_ONS}
     document["spec"]["images"] = [{"name": name, "ref": ref} for name, ref in refs.items()]
     managed.apply(document)
     managed.ready()
+    managed.operator.kill()
+    managed.operator.settings["PYTHONPATH"] = str(ROOT / "operator")
+    managed.operator.start()
+    wait_for("the operator's first pass", lambda: managed.operator.said("pull images"), 120)
+    managed.kubectl("annotate", "sealcluster", "ha", f"{RETRY_ANNOTATION}=keep-images")
     await_copy(managed.site.lab.machines["m1"])
     return managed.cluster()
 
