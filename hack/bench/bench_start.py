@@ -22,7 +22,7 @@ from labkit.cluster import Cluster
 from labkit.operator_process import Operator
 from labkit.product import Managed, Site, wait_for
 from sealab import paths, plane
-from sealab.machines import Lab, Machine, MachineSpec, take_down
+from sealab.machines import Lab, MachineSpec, take_down
 from sealab.mirror import FLANNEL, Mirror
 from sealab.registry import serve
 from sealab.versions import KUBERNETES
@@ -101,18 +101,24 @@ def _create(managed: Managed) -> Cluster:
     document["spec"]["images"] = [{"name": name, "ref": ref} for name, ref in refs.items()]
     managed.apply(document)
     managed.ready()
-    managed.operator.kill()
-    managed.operator.settings["PYTHONPATH"] = str(ROOT / "operator")
-    managed.operator.start()
-    wait_for("the operator's first pass", lambda: managed.operator.said("pull images"), 120)
-    managed.kubectl("annotate", "sealcluster", "ha", f"{RETRY_ANNOTATION}=keep-images")
-    await_copy(managed.site.lab.machines["m1"])
+    make_copies(managed, ["m1"])
     return managed.cluster()
 
 
-def await_copy(machine: Machine) -> None:
-    """Waits until the machine has its copy of the cluster images."""
-    wait_for("the host's copy", lambda: machine.exec(HAS_COPY, check=False).returncode == 0, 600)
+def replace_operator(operator: Operator, source: Path) -> None:
+    """Starts the operator of this source in place of the running one, and waits for its first pass."""
+    operator.kill()
+    operator.settings["PYTHONPATH"] = str(source)
+    operator.start()
+    wait_for("the operator's first pass", lambda: operator.said("pull images"), 120)
+
+
+def make_copies(managed: Managed, hosts: Sequence[str]) -> None:
+    """Lets the operator of the work tree give these hosts their copy of the cluster images."""
+    replace_operator(managed.operator, ROOT / "operator")
+    managed.kubectl("annotate", "sealcluster", "ha", f"{RETRY_ANNOTATION}=keep-images")
+    machines = [managed.site.lab.machines[name] for name in hosts]
+    wait_for("the hosts' copies", lambda: all(machine.exec(HAS_COPY, check=False).returncode == 0 for machine in machines), 600)
 
 
 def _start(managed: Managed, cluster: Cluster, mirror: Mirror, source: Path) -> dict[str, float]:

@@ -13,11 +13,10 @@ from pathlib import Path
 from typing import Any
 
 from bench_line import ROOT, source_of
-from bench_start import BASELINE, await_copy, managed_lab
+from bench_start import BASELINE, make_copies, managed_lab, replace_operator
 
 from labkit.operator_process import Operator
 from labkit.product import IMAGES, Managed, wait_for
-from sealcluster.api import RETRY_ANNOTATION
 
 LAB = "bench-worker"
 MASTERS, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
@@ -56,25 +55,14 @@ def _create(managed: Managed) -> dict[str, Any]:
     document = managed.site.document(MASTERS, WORKERS)
     managed.apply(document)
     managed.ready()
-    _replace_operator(managed.operator, ROOT / "operator")
-    managed.kubectl("annotate", "sealcluster", "ha", f"{RETRY_ANNOTATION}=keep-images")
-    for name in MASTERS:
-        await_copy(managed.site.lab.machines[name])
+    make_copies(managed, MASTERS)
     return document
-
-
-def _replace_operator(operator: Operator, source: Path) -> None:
-    """Starts the operator of this source in place of the running one, and waits until it has nothing to do."""
-    operator.kill()
-    operator.settings["PYTHONPATH"] = str(source)
-    operator.start()
-    wait_for("the operator's first pass", lambda: operator.said("pull images"), 120)
-    _until_quiet(operator)
 
 
 def _add_worker(managed: Managed, document: dict[str, Any], name: str, source: Path) -> float:
     """Replaces the operator by that of this source, and returns the seconds in which it makes a Ready Node of this machine."""
-    _replace_operator(managed.operator, source)
+    replace_operator(managed.operator, source)
+    _until_quiet(managed.operator)
     cluster = managed.cluster()
     document["spec"]["hosts"].append(managed.site.row(name, "worker"))
     began = time.monotonic()
