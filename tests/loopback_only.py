@@ -1,6 +1,7 @@
 """Keeps tests from connecting to anything but loopback, even if the guard that they test is broken.
 
-It applies to the folders whose `conftest.py` imports the fixture.
+It applies to the files that import the fixture, and to the folders whose `conftest.py` does. It ends with each file, because the same process
+may go on to tests that reach the machines of a lab.
 """
 
 import ipaddress
@@ -9,7 +10,7 @@ import socket
 import pytest
 
 
-@pytest.fixture(autouse=True, scope="session")
+@pytest.fixture(autouse=True, scope="module")
 def loopback_only():
     connect = socket.socket.connect
 
