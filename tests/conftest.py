@@ -1,8 +1,10 @@
 """What all tests may use."""
 
 import gc
+import logging
 import os
 
+import pytest
 from hypothesis import settings
 
 pytest_plugins = [
@@ -30,3 +32,9 @@ settings.load_profile("shared computer")
 
 # Simulations make millions of short-lived objects beside the many that pytest keeps. By default, the collector would walk those again and again.
 gc.set_threshold(50_000)
+
+
+@pytest.fixture(autouse=True)
+def no_log_level_of_an_earlier_test():
+    """A command that ran in this process has set a level, which would hide debug records from the tests that search them for secrets."""
+    logging.getLogger("sealcluster").setLevel(logging.NOTSET)
