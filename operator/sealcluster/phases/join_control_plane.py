@@ -60,7 +60,7 @@ class JoinControlPlane(Phase):
         claimed = [host for host in missing if host.done(CLAIM_JOB)]
         if not view.initialized:
             init = waits.for_step("kubeadm init", "init-control-plane")
-            others = [host for host in claimed if host.name != view.state.init.host]
+            others = [host for host in claimed if host is not view.init_host]
             actions = tuple(Action(self.name, JOIN, host.name, why=WHY, waiting_for=init) for host in others)
             return PhasePlan(actions, done=done, total=total)
         candidates = [host for host in claimed if not host.maintenance]
