@@ -3,7 +3,7 @@
 ::
 
     TransientError
-    ├── Unavailable       no answer, 429, 5xx: retry
+    ├── Unavailable       no answer, 429, 5xx, or the 403 of a starting server: retry
     └── StateConflict
         └── Conflict      409: someone else changed the object
     TerminalError
@@ -24,6 +24,8 @@ from sealcluster.api.remedies import retried, worded
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 
 _NO_ROLE = re.compile(r'forbidden: User "[^"]*" cannot ')
+_STILL_STARTING = "not yet ready to handle request"
+"""With these words and 403, an API server refuses writes until it has read the namespaces, webhooks and policies."""
 _LONGEST_MESSAGE = 1000
 _LONGEST_RETRY_AFTER = 30.0
 
@@ -123,6 +125,8 @@ def error_of(answer: Answer, doing: str) -> SealError:
             return Unavailable(message, answered=True, retryable=False)
         case 401:
             return Refused(message, status=401, remedy="renew the token or client certificate: the API server does not accept it")
+        case 403 if text.endswith(_STILL_STARTING):
+            return Unavailable(message, answered=True, remedy="wait until the API server has started")
         case 403:
             return Refused(message, status=403, remedy="grant this verb in the operator's Role")
         case 408 | 429:

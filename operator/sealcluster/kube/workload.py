@@ -401,7 +401,7 @@ class KubeWorkload:
             raise TransientError("using the cluster's API: no control-plane host is known", reason=Reason.ENDPOINT_UNREACHABLE)
         transport, pool = await self._session()
         self._offer_tunnels(transport)
-        last: Unavailable | None = None
+        errors: dict[str, Unavailable] = {}
         for endpoint in sorted(self._endpoints, key=lambda e: e.host not in pool.healthy):
             try:
                 answer = await self._read(
@@ -411,13 +411,21 @@ class KubeWorkload:
                 return answer
             except Unavailable as error:
                 pool.healthy -= {endpoint.host}
-                last = error
+                errors[endpoint.host or endpoint.address] = error
             except NotFound as error:
                 raise TransientError(str(error), remedy="no action needed: the cluster is observed again") from error
-        assert last is not None
-        raise TransientError(
-            f"using the cluster's API: no control-plane host answered; last error: {last}", reason=Reason.ENDPOINT_UNREACHABLE
-        ) from last
+        raise _not_served(errors)
+
+
+def _not_served(errors: Mapping[str, Unavailable]) -> TransientError:
+    """Return the error for a request that failed on all these hosts. What a server has answered says more than the silence of another."""
+    doing = "using the cluster's API"
+    for host, error in errors.items():
+        if error.answered:
+            remedy = "if this lasts, look for the cause in that answer and in the log of that API server"
+            return TransientError(f"{doing}: {host} answered with an error: {error}", reason=Reason.ENDPOINT_UNREACHABLE, remedy=remedy)
+    *_, last = errors.values()
+    return TransientError(f"{doing}: no control-plane host answered; last error: {last}", reason=Reason.ENDPOINT_UNREACHABLE)
 
 
 def _url(endpoint: ApiServer) -> str:

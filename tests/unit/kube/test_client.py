@@ -69,6 +69,11 @@ async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(
         await client.get(SECRETS, "a", "ns")
 
 
+async def test_a_write_is_repeated_while_the_servers_admission_is_not_ready(api, client) -> None:
+    api.will(refusal(403, "Forbidden", 'secrets "a" is forbidden: not yet ready to handle request'), (200, {"kind": "Secret"}))
+    assert await client.create(SECRETS, dict(SECRET), "ns") == {"kind": "Secret"}
+
+
 async def test_a_server_that_was_silent_may_be_starting_too(api, client) -> None:
     with patch.object(api.transport._rest, "request", side_effect=TimeoutError), pytest.raises(Unavailable, match="no answer"):
         await client.get(SECRETS, "a", "ns")

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 import yaml
 
+from sealcluster.core.errors import TransientError
 from sealcluster.core.ports import PKI, ApiServer
 from sealcluster.kube import workload as kube_workload
 from sealcluster.kube import workload as kube_workloads
@@ -14,9 +15,10 @@ from sealcluster.kube.resources import NODES
 from sealcluster.kube.transport import Transport
 from sealcluster.kube.workload import LIFETIME_SECONDS, KubeWorkload, KubeWorkloads, _Pool
 from unit.kube.manual_clock import ManualClock
-from unit.kube.scripted_api import ScriptedAPI
+from unit.kube.scripted_api import LOST, ScriptedAPI, refusal
 
 AUTHORITIES = PKI(("a", "b"), ("a", "b"), ("a", "b"), ("a", "b"), "x")
+NO_ROLE = refusal(403, "Forbidden", 'requests is forbidden: User "admin" cannot list resource "requests"')
 
 
 def pools(api: ScriptedAPI, clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> KubeWorkloads:
@@ -114,3 +116,23 @@ async def test_the_version_in_kubeadms_configuration(api: ScriptedAPI, monkeypat
     api.will((200, {"data": data}))
     assert await workloads.open("t/demo", [ApiServer("m1", "10.0.0.11", 6443)], "d", AUTHORITIES).kubeadm_version() == version
     await workloads.close()
+
+
+@pytest.mark.usefixtures("no_waits")
+@pytest.mark.parametrize(("hosts", "named"), [(("m1",), "m1"), (("m1", "off"), "m1"), (("off", "m1"), "m1"), (("off", ""), "127.0.0.1")])
+@pytest.mark.parametrize(
+    ("answers", "words"),
+    [
+        ((LOST, LOST, NO_ROLE), "cannot list resource"),  # aiohttp repeats a lost GET once by itself
+        ((refusal(500, "InternalError", "etcdserver: no leader"),) * 2, "etcdserver: no leader"),
+    ],
+)
+async def test_an_error_that_a_server_answers_is_not_told_as_silence(api, monkeypatch, hosts, named, answers, words):
+    workloads = pools(api, ManualClock(), monkeypatch)
+    monkeypatch.setattr(kube_workload, "_url", lambda endpoint: "https://127.0.0.1:1" if endpoint.host == "off" else api.transport.server)
+    api.will(*answers)
+    workload = workloads.open("t/demo", [ApiServer(host, "127.0.0.1", 6443) for host in hosts], "d", AUTHORITIES)
+    with pytest.raises(TransientError, match=f"API: {named} answered with an error: .*{words}") as raised:
+        await workload.serving_requests()
+    await workloads.close()
+    assert "the log of that API server" in raised.value.remedy

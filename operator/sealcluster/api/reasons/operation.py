@@ -260,9 +260,10 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.ENDPOINT_UNREACHABLE: for_cluster(
         C.ENDPOINT_REACHABLE,
         DEGRADED,
-        "A worker cannot reach the control plane through its load balancer, or the control plane cannot have spec.endpoint.address.",
-        "Check the load balancer's static pod on the worker that the message names, or choose an unused spec.endpoint.address in a network of all "
-        "control-plane hosts.",
+        "No API server serves a request, a worker cannot reach the control plane through its load balancer, or the control plane cannot have "
+        "spec.endpoint.address.",
+        "Check the API server or the load balancer's static pod on the host that the message names, or choose an unused spec.endpoint.address in a "
+        "network of all control-plane hosts.",
     ),
     Reason.GUEST_FAILED: for_cluster(
         C.GUESTS_APPLIED,
