@@ -32,6 +32,7 @@ class Channel(asyncssh.SSHClientSession[bytes]):
         self._writable = asyncio.Event()
         self._writable.set()
         self._closed = False
+        self._aborted = False
         self._excess = False
         self._paced = False
         self._chan: asyncssh.SSHClientChannel[bytes] | None = None
@@ -46,6 +47,8 @@ class Channel(asyncssh.SSHClientSession[bytes]):
     def connection_made(self, chan: asyncssh.SSHClientChannel[bytes]) -> None:
         """Called when the channel is open."""
         self._chan = chan
+        if self._aborted:
+            chan.close()
 
     def data_received(self, data: bytes, datatype: asyncssh.DataType) -> None:
         """Called for each piece of output."""
@@ -187,6 +190,10 @@ class Channel(asyncssh.SSHClientSession[bytes]):
         return bytes(self._out) if self.started_at is None else b""
 
     def abort(self) -> None:
-        """Close without waiting. This does not kill the remote command: SSH has no reliable way to do so."""
+        """Close without waiting. This does not kill the remote command: SSH has no reliable way to do so.
+
+        A channel that the host has yet to confirm is closed then, before its command starts.
+        """
+        self._aborted = True
         if self._chan is not None:
             self._chan.close()

@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 import re
 import time
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
-from typing import cast
+from typing import Any
 
 import asyncssh
 
@@ -100,7 +100,7 @@ class Connection:
         return self.link.alive
 
     async def close(self) -> None:
-        """Close now; the next use connects again."""
+        """Close for good."""
         self.spares.discard()
         await self.link.close()
 
@@ -172,12 +172,14 @@ class Connection:
                         yield channel
                     finally:
                         self.spares.ended()
-                        channel.abort()
             except TooMuchOutput:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None
             except TimeoutError:
                 kind = HostAnswers if channel is not None and channel.started_at is not None else TransientError
                 raise unreachable(self.name, self.where, f"{doing} did not finish within {within:g} s", kind) from None
+            finally:
+                if channel is not None:
+                    channel.abort()
 
     @property
     def _needs_no_terminal(self) -> bool:
@@ -213,7 +215,8 @@ class Connection:
                 retried = True
                 continue
             self._count_command()
-            await self._answer_sudo(channel, command)
+            with _aborted_if_cancelled(channel):
+                await self._answer_sudo(channel, command)
             return channel
 
     def _count_command(self) -> None:
@@ -223,22 +226,24 @@ class Connection:
     async def _session(self, live: asyncssh.SSHClientConnection, command: Command, *, terminal: bool) -> Channel:
         """Open a channel and start the command in it."""
         began, settings = time.monotonic(), self._settings
+        channel = Channel(command.mark, self._clock, settings.output_limit, settings.noise_limit)
 
         def session() -> Channel:
             self.spares.measured(time.monotonic() - began)  # the host has confirmed the channel
-            return Channel(command.mark, self._clock, settings.output_limit, settings.noise_limit)
+            return channel
 
-        _, made = await live.create_session(session, command.line, encoding=None, term_type="dumb" if terminal else None)
-        return cast(Channel, made)
+        # asyncssh forgets a channel whose opening is cancelled, and the host would count it towards its MaxSessions for ever.
+        opening = asyncio.ensure_future(live.create_session(session, command.line, encoding=None, term_type="dumb" if terminal else None))
+        opening.add_done_callback(_take_error)
+        with _aborted_if_cancelled(channel):
+            await asyncio.shield(opening)
+        return channel
 
     async def _start_spare(self, live: asyncssh.SSHClientConnection) -> Shell:
         command = compose_spare(self._become)
         channel = await self._session(live, command, terminal=False)
-        try:
+        with _aborted_if_cancelled(channel):
             await self._answer_sudo(channel, command)
-        except asyncio.CancelledError:
-            channel.abort()
-            raise
         return channel, command
 
     async def _answer_sudo(self, channel: Channel, command: Command) -> None:
@@ -258,6 +263,21 @@ class Connection:
                 raise sudo_refused(self.name, self._user, 1, "wrong password")
         if command.ready:
             await channel.wait_before_start(lambda: channel.count_before_start(command.ready) > 0)
+
+
+@contextmanager
+def _aborted_if_cancelled(channel: Channel) -> Iterator[None]:
+    try:
+        yield
+    except asyncio.CancelledError:
+        channel.abort()
+        raise
+
+
+def _take_error(opening: asyncio.Future[Any]) -> None:
+    """Keep asyncio from logging the error of an opening that was given up. One that is awaited raises it there."""
+    if not opening.cancelled():
+        opening.exception()
 
 
 async def _send(channel: Channel, data: bytes) -> None:

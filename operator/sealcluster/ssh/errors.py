@@ -35,6 +35,11 @@ def connection_lost(host: str, doing: str) -> TransientError:
     return TransientError(f"{doing} on host {host}: connection lost", reason=Reason.HOST_UNREACHABLE, host=host)
 
 
+def closed_for_good(host: str) -> TransientError:
+    """This process has closed its connections. The reason is not `HostUnreachable`, after which a job's follower would try again."""
+    return TransientError(f"reaching host {host}: the connections were closed", host=host)
+
+
 def login_failure(host: str, where: str, credentials: Credentials, error: Exception, *, proxied: bool = False) -> SealError:
     """The error for an exception of `asyncssh.connect`. Host key failures are handled in `link`. `proxied`: through a ProxyCommand."""
     if isinstance(error, asyncssh.DisconnectError) and "too many authentication failures" in error.reason.lower():

@@ -10,7 +10,7 @@ import asyncssh
 
 from sealcluster.core.errors import HostAnswers
 from sealcluster.core.ports import Bastion, HostTarget
-from sealcluster.ssh.errors import login_failure, unreachable
+from sealcluster.ssh.errors import closed_for_good, login_failure, unreachable
 from sealcluster.ssh.host_keys import KeyWatcher, Trust, line_of
 from sealcluster.ssh.login import login_options, offered_keys
 from sealcluster.ssh.proxy_command import proxy_command
@@ -31,6 +31,7 @@ class Link:
         self._settings, self._counters = settings, counters
         self._lock = asyncio.Lock()
         self._live: asyncssh.SSHClientConnection | None = None
+        self._closed = False
         self._users = 0
         self._idle: asyncio.TimerHandle | None = None
         self._tunnelled: list[Link] = []
@@ -71,14 +72,14 @@ class Link:
     async def connected(self) -> asyncssh.SSHClientConnection:
         """The open connection; a new one if there is none or its host key is no longer accepted."""
         async with self._lock:
+            if self._closed:
+                raise closed_for_good(self.name)
             live = self._live
             if live is not None and not live.is_closed() and self._still_trusted(live):
                 return live
             if live is not None:
                 self.drop(live)
-            self._live = await self._connect()
-            self._counters.connections += 1
-            return self._live
+            return await self._connect()
 
     def drop(self, live: asyncssh.SSHClientConnection) -> None:
         """Close this connection and forget it, unless a newer one has replaced it."""
@@ -87,7 +88,8 @@ class Link:
             self._live = None
 
     async def close(self) -> None:
-        """Close now; the next use connects again."""
+        """Close for good. Work that still runs fails, because nobody would close a connection that it opened again."""
+        self._closed = True
         self._stop_idle_timer()
         async with self._lock:
             live, self._live = self._live, None
@@ -139,6 +141,7 @@ class Link:
                     keepalive_count_max=settings.keepalive_count,
                     **options,
                 )
+                self._keep(live)  # before the agent is closed, which may be cancelled
         except (asyncssh.HostKeyNotVerifiable, asyncssh.KeyExchangeFailed) as error:
             self.host_key = ""
             presented = watchers[-1].presented if watchers else None
@@ -149,9 +152,13 @@ class Link:
             accepted = watchers[-1].accepted if watchers else None
             self.host_key = line_of(accepted) if accepted is not None else ""
             raise login_failure(self.name, self.where, self._credentials, error, proxied=command is not None) from error
+        return live
+
+    def _keep(self, live: asyncssh.SSHClientConnection) -> None:
+        self._live = live
+        self._counters.connections += 1
         key = live.get_server_host_key()
         self.host_key = line_of(key) if key is not None else ""
-        return live
 
     # Idle timer -------------------------------------------------------------------------------------------------------------------
 

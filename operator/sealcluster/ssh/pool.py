@@ -48,6 +48,7 @@ class Pool:
         return found
 
     async def close(self) -> None:
-        """Close all connections, those through a bastion first."""
-        connections = [self._open.pop(key) for key in sorted(self._open, key=lambda key: isinstance(key, Bastion))]
+        """Close all connections for good. Only `connection` makes new ones."""
+        connections = list(self._open.values())
+        self._open.clear()
         await asyncio.gather(*(c.close() for c in connections))

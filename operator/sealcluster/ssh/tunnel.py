@@ -54,7 +54,11 @@ async def _relay(link: Link, ours: socket.socket, opening: Awaitable[Stream]) ->
         except LINK_ERRORS as error:
             log.debug("opening a tunnel through host %s: %s", link.name, error)
             return
-        await splice(await asyncio.open_connection(sock=ours), remote)
+        reader, writer = await asyncio.open_connection(sock=ours)
+        try:
+            await splice((reader, writer), remote)
+        finally:
+            writer.transport.abort()  # if the process ends, data that nobody has read would keep it open
 
 
 async def splice(first: Stream, second: Stream) -> None:

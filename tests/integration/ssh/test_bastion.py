@@ -46,7 +46,8 @@ async def test_a_bastions_key_of_first_use_is_shown_and_pinning_it_changes_no_co
         await say(connection)
         assert len(server.connections) == 1
         changed = Bastion("127.0.0.1", server.port, login, HostKeyPolicy(pinned=PUBLIC))
-        await pool.connection(target(inner, bastion=changed)).close()
+        assert pool.connection(target(inner, bastion=changed)) is connection
+        connection.link.drop(connection.link.live)
         with pytest.raises(TerminalError) as caught:
             await say(connection)
         assert (caught.value.reason, caught.value.host) == ("HostKeyMismatch", "bastion 127.0.0.1")
