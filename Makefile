@@ -42,7 +42,7 @@ $(STAMP): requirements-dev.txt pyproject.toml
 setup: $(STAMP) ## make the virtual environment
 
 # --- checks ----------------------------------------------------------------------------------------------------------
-check: $(STAMP) ## format, lint, types, import contracts, generated files, a sample of unit tests, tooling tests and simulations (about 3 minutes)
+check: $(STAMP) ## format, lint, types, import contracts, generated files, a sample of unit tests, tooling tests and simulations (about 4 minutes)
 	@$(MAKE) --no-print-directory --output-sync -j 2 check-code check-sample
 
 check-code: $(STAMP)
