@@ -58,7 +58,9 @@ async def _relay(link: Link, ours: socket.socket, opening: Awaitable[Stream]) ->
         try:
             await splice((reader, writer), remote)
         finally:
-            writer.transport.abort()  # if the process ends, data that nobody has read would keep it open
+            # After a cancellation, data that nobody reads would keep the transport open. One that has ended cannot be aborted.
+            if writer.transport.get_write_buffer_size():
+                writer.transport.abort()
 
 
 async def splice(first: Stream, second: Stream) -> None:

@@ -17,6 +17,8 @@ from sshkit.sshd import Sshd
 
 MAX_SESSIONS = 10
 """The default of sshd."""
+UNREAD_BYTES = 1 << 20
+"""More than a pair of sockets holds."""
 
 
 @pytest.fixture(scope="module")
@@ -108,24 +110,52 @@ async def test_commands_that_are_cancelled_while_their_channel_opens_never_start
     assert not (tmp_path / "started").exists()
 
 
-async def test_a_relay_that_is_cancelled_with_unread_data_closes_its_transport(sshd, pool, monkeypatch):
+@pytest.fixture
+def relay_writers(monkeypatch):
+    """The writers of this test's relays, towards the sockets that their callers got."""
     writers, open_connection = [], asyncio.open_connection
 
     async def recorded(**options):
         reader, writer = await open_connection(**options)
+        writer.transport.set_write_buffer_limits(high=2 * UNREAD_BYTES)  # so the relay reads up to the end, whatever the sockets hold
         writers.append(writer)
         return reader, writer
 
     monkeypatch.setattr(asyncio, "open_connection", recorded)
     monkeypatch.setattr(tunnel, "_relays", set())
+    return writers
+
+
+@asynccontextmanager
+async def tunnel_with_unread_data(sshd, pool, writers):
+    """Yields both ends of a tunnel, and its relay, which holds data that the near end has yet to read."""
+    loop = asyncio.get_running_loop()
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.setblocking(False)
-        with await tunnel.open_tunnel(pool.connection(target(sshd)).link, *listener.getsockname()):
-            accepted, _ = await asyncio.get_running_loop().sock_accept(listener)
-            with accepted:
-                await asyncio.get_running_loop().sock_sendall(accepted, bytes(1 << 20))
+        with await tunnel.open_tunnel(pool.connection(target(sshd)).link, *listener.getsockname()) as near:
+            far, _ = await loop.sock_accept(listener)
+            with far:
+                await loop.sock_sendall(far, bytes(UNREAD_BYTES))
                 await eventually(lambda: writers and writers[0].transport.get_write_buffer_size())
                 (relay,) = tunnel._relays
-                relay.cancel()
-                await asyncio.wait([relay])
-                assert writers[0].transport.get_write_buffer_size() == 0
+                yield near, far, relay
+
+
+async def test_a_relay_that_is_cancelled_with_unread_data_closes_its_transport(sshd, pool, relay_writers):
+    async with tunnel_with_unread_data(sshd, pool, relay_writers) as (_, _, relay):
+        relay.cancel()
+        await asyncio.wait([relay])
+        assert relay_writers[0].transport.get_write_buffer_size() == 0
+
+
+async def test_a_relay_ends_without_an_error_after_a_slow_reader_has_taken_all_data(sshd, pool, relay_writers):
+    loop = asyncio.get_running_loop()
+    async with tunnel_with_unread_data(sshd, pool, relay_writers) as (near, far, relay):
+        far.close()
+        await eventually(relay_writers[0].is_closing)
+        near.setblocking(False)
+        received = 0
+        while data := await loop.sock_recv(near, 1 << 16):
+            received += len(data)
+        await relay
+    assert received == UNREAD_BYTES
