@@ -1,6 +1,7 @@
 """Removes every trace of a lab, whatever its state: running, half created, crashed, or already gone."""
 
 import contextlib
+import errno
 import os
 import shutil
 import signal
@@ -44,10 +45,20 @@ def _remove_files(layout: Layout) -> None:
             folder.rmdir()
 
 
+@contextlib.contextmanager
+def _may_vanish() -> Iterator[None]:
+    """Ignores that a file below /sys is gone. If it vanishes while it is open, the kernel answers ENODEV."""
+    try:
+        yield
+    except OSError as error:
+        if error.errno not in (errno.ENOENT, errno.ENODEV):
+            raise
+
+
 def _detach_loops(folder: Path) -> None:
     """Detaches loop devices that were never mounted. The others detach at their last unmount."""
     for device in Path("/sys/block").glob("loop*"):
-        with contextlib.suppress(FileNotFoundError):
+        with _may_vanish():
             backing = (device / "loop/backing_file").read_text().strip()
             if backing.startswith(f"{folder}/"):
                 run("losetup", "--detach", f"/dev/{device.name}", check=False)
@@ -121,13 +132,13 @@ def _thaw(layout: Layout) -> None:
     for group in lab_cgroups(layout):
         for name, value in (("freezer.state", "THAWED"), ("cgroup.freeze", "0")):
             switch = group / name
-            with contextlib.suppress(FileNotFoundError):
+            with _may_vanish():
                 if switch.exists() and switch.read_text().strip() not in (value, ""):
                     switch.write_text(value)
 
 
 def _members(group: Path) -> Iterator[int]:
-    with contextlib.suppress(FileNotFoundError):
+    with _may_vanish():
         for line in (group / "cgroup.procs").read_text().split():
             if _state(int(line)) not in ("Z", "X", ""):
                 yield int(line)
