@@ -215,8 +215,7 @@ class Connection:
                 retried = True
                 continue
             self._count_command()
-            with _aborted_if_cancelled(channel):
-                await self._answer_sudo(channel, command)
+            await self._answer_sudo(channel, command)
             return channel
 
     def _count_command(self) -> None:
@@ -242,27 +241,27 @@ class Connection:
     async def _start_spare(self, live: asyncssh.SSHClientConnection) -> Shell:
         command = compose_spare(self._become)
         channel = await self._session(live, command, terminal=False)
-        with _aborted_if_cancelled(channel):
-            await self._answer_sudo(channel, command)
+        await self._answer_sudo(channel, command)
         return channel, command
 
     async def _answer_sudo(self, channel: Channel, command: Command) -> None:
         """Answer sudo's password prompt once, then wait until the terminal is ready."""
         prompt = command.prompt
-        if prompt:
-            await channel.wait_before_start(
-                lambda: channel.count_before_start(prompt) > 0 or bool(command.ready and channel.count_before_start(command.ready))
-            )
-            if channel.count_before_start(prompt):
-                await channel.write(f"{self._become.password}\n".encode())
+        with _aborted_if_cancelled(channel):
+            if prompt:
                 await channel.wait_before_start(
-                    lambda: channel.count_before_start(prompt) > 1 or bool(command.ready and channel.count_before_start(command.ready))
+                    lambda: channel.count_before_start(prompt) > 0 or bool(command.ready and channel.count_before_start(command.ready))
                 )
-            if channel.count_before_start(prompt) > 1:
-                channel.abort()
-                raise sudo_refused(self.name, self._user, 1, "wrong password")
-        if command.ready:
-            await channel.wait_before_start(lambda: channel.count_before_start(command.ready) > 0)
+                if channel.count_before_start(prompt):
+                    await channel.write(f"{self._become.password}\n".encode())
+                    await channel.wait_before_start(
+                        lambda: channel.count_before_start(prompt) > 1 or bool(command.ready and channel.count_before_start(command.ready))
+                    )
+                if channel.count_before_start(prompt) > 1:
+                    channel.abort()
+                    raise sudo_refused(self.name, self._user, 1, "wrong password")
+            if command.ready:
+                await channel.wait_before_start(lambda: channel.count_before_start(command.ready) > 0)
 
 
 @contextmanager
