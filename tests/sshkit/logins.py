@@ -17,10 +17,10 @@ def target(server, credentials=None, keys=None, **more):
     return HostTarget("h1", "127.0.0.1", server.port, given, keys or HostKeyPolicy(pinned=server.public), **more)
 
 
-async def eventually(condition, seconds=10):
+async def eventually(condition, seconds=10, pause=0.01):
     async with asyncio.timeout(seconds):
         while not condition():  # noqa: ASYNC110 -- the server offers no event for it
-            await asyncio.sleep(0.01)
+            await asyncio.sleep(pause)
 
 
 async def say(connection, script="echo hello", stdin=b""):

@@ -4,6 +4,7 @@ from sealcluster.ssh.pool import Pool
 from sealcluster.ssh.settings import SshSettings
 from sshkit.inprocess import Server
 from sshkit.logins import PUBLIC
+from sshkit.sshd import Sshd
 
 
 @pytest.fixture
@@ -18,3 +19,10 @@ async def pool():
     pool = Pool(SshSettings(connect_timeout=5, login_timeout=5))
     yield pool
     await pool.close()
+
+
+@pytest.fixture
+def sshd(tmp_path, request):
+    server = Sshd(tmp_path / "sshd", extra=getattr(request, "param", "")).start()
+    yield server
+    server.stop()

@@ -13,19 +13,11 @@ from sealcluster.core.ports import Bastion, Credentials, HostTarget
 from sealcluster.ssh import link, tunnel
 from sshkit.logins import TOFU, eventually, say
 from sshkit.machine import OURS, job, machine
-from sshkit.sshd import Sshd
 
 MAX_SESSIONS = 10
 """The default of sshd."""
 UNREAD_BYTES = 1 << 20
 """More than a pair of sockets holds."""
-
-
-@pytest.fixture(scope="module")
-def sshd(tmp_path_factory):
-    server = Sshd(tmp_path_factory.mktemp("sshd")).start()
-    yield server
-    server.stop()
 
 
 @pytest.fixture
@@ -100,8 +92,7 @@ async def test_commands_that_are_cancelled_while_their_channel_opens_never_start
     live = await connection.link.connected()
     for _ in range(MAX_SESSIONS):
         starting = asyncio.create_task(say(connection, f"touch {tmp_path}/started"))
-        while not live._channels:  # noqa: ASYNC110 -- one turn of the loop too many, and the host has answered
-            await asyncio.sleep(0)
+        await eventually(lambda: live._channels, pause=0)  # after a longer pause, the host would have answered
         starting.cancel()
         await asyncio.wait([starting])
         await eventually(lambda: not live._channels)

@@ -22,7 +22,6 @@ from sealcluster.render.kubeconfig import admin_kubeconfig
 from sealcluster.ssh.settings import SshSettings
 from sealcluster.wiring import SystemClock
 from sshkit.logins import eventually
-from sshkit.sshd import Sshd
 
 INSIDE, OUTSIDE = "127.0.0.1", "127.0.0.2"
 """The API server listens on the first address. Nothing answers on the second, unless a test says so."""
@@ -52,13 +51,6 @@ async def api(tmp_path):
     kubeconfig = admin_kubeconfig("c", f"https://{INSIDE}", NAME, certificate.read_text(), certificate.read_text(), key.read_text())
     yield SimpleNamespace(port=runner.addresses[0][1], kubeconfig=kubeconfig, site=site, certificate=certificate)
     await runner.cleanup()
-
-
-@pytest.fixture
-def sshd(tmp_path, request):
-    server = Sshd(tmp_path / "sshd", extra=getattr(request, "param", "")).start()
-    yield server
-    server.stop()
 
 
 @pytest.fixture
