@@ -198,7 +198,10 @@ class Operator:
     def _not_ready(self) -> str:
         """A process that waits for an operator of an earlier release is ready: a rolling update must go on, so that the other one ends."""
         if self._manager is None and self._sharing is not None:
-            return self._sharing.problem
+            if problem := self._sharing.problem:
+                return problem
+            if self._sharing.stands_by:
+                return ""
         if self._source is None or not self._source.ready:
             return f"not yet watching {PLURAL}.{GROUP}"
         return self._not_alive()

@@ -190,6 +190,8 @@ class Sharing:
         self._said: tuple[int, int] = (0, 0)
         self.problem = f"{store} was not read yet"
         """Why the last attempt failed; empty if it succeeded."""
+        self.stands_by = False
+        """True if the last attempt that succeeded found an operator that does not share."""
 
     async def join(self) -> None:
         """Return when this process is a member. From then on, its entry is renewed until `leave`."""
@@ -283,8 +285,9 @@ class Sharing:
                 log.warning("%s", error)
             self.problem = error.message
             return RETRY_SECONDS
-        self.problem = ""
-        if pause and shares.lease.holder != before:
+        self.stands_by = pause > 0
+        self.problem = ""  # last, because another thread reads it first
+        if self.stands_by and shares.lease.holder != before:
             log.info("%s, which does not share, works on all SealClusters; standing by", shares.lease.holder)
         return pause
 

@@ -47,6 +47,11 @@ class SharingThread:
         """Why this process could not take over work now; empty if it could."""
         return self._sharing.problem if self._sharing is not None else "the Lease was not read yet"
 
+    @property
+    def stands_by(self) -> bool:
+        """Whether this process waits for the end of an operator that does not share."""
+        return self._sharing is not None and self._sharing.stands_by
+
     async def join(self) -> None:
         """Return when this process takes part. From then on, `assign` is called with its shards, and `lost` if it must end."""
         await self._call(self._join())

@@ -23,6 +23,7 @@ from sealcluster.controller.phase_durations import Histogram
 from sealcluster.controller.runner import Operator
 from sealcluster.controller.settings import Settings
 from sealcluster.controller.sharing import ALL_SHARDS
+from sealcluster.controller.sharing_thread import SharingThread
 from sealcluster.engine import Report
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict
@@ -284,6 +285,30 @@ async def test_replicas_share_the_work_and_one_that_ends_leaves_it_to_the_other_
     assert (released.holder, released.members, released.transitions) == ("", {}, 1)
 
 
+async def test_a_replica_that_has_joined_is_not_ready_before_it_watches(plane: Plane, monkeypatch: pytest.MonkeyPatch) -> None:
+    joined, go_on, join = asyncio.Event(), asyncio.Event(), SharingThread.join
+
+    async def join_and_pause(sharing: SharingThread) -> None:
+        await join(sharing)
+        joined.set()
+        await go_on.wait()
+
+    monkeypatch.setattr(SharingThread, "join", join_and_pause)
+    async with operator(plane, lease=("default", "joined")) as (_, running):
+        await asyncio.wait_for(joined.wait(), 60)
+        assert await get(running.port, "/readyz") == (503, "not yet watching sealclusters.sealcluster.io")
+        go_on.set()
+        await eventually(lambda: ready(running), "readiness")
+
+
+async def test_a_replica_that_waits_for_an_operator_that_does_not_share_is_ready(plane: Plane, client: KubeClient) -> None:
+    lease = ("default", "held")
+    await LeaseStore(client, *lease).write(Lease("earlier", 600))
+    async with operator(plane, lease=lease) as (recorder, running):
+        await eventually(lambda: ready(running), "readiness, without which a rolling update would never end the other operator")
+        assert not recorder.shards
+
+
 def written_by(lease: tuple[str, str], namespace: str = "default") -> dict[str, Any]:
     return {"metadata": {"namespace": namespace}, "status": {"operatorLease": "/".join(lease)}}
 
@@ -316,7 +341,7 @@ def shown(operators: list[OperatorProcess]) -> dict[str, list[int]]:
 
 
 async def test_three_processes_share_clusters_and_two_take_over_those_of_a_killed_one(
-    plane: Plane, client: KubeClient, tmp_path: Path
+    plane: Plane, client: KubeClient, tmp_path: Path, limit
 ) -> None:
     await client.create(NAMESPACES, {"metadata": {"name": "shared"}})
     names = {f"shared-{number}" for number in range(30)}
@@ -350,10 +375,14 @@ async def test_three_processes_share_clusters_and_two_take_over_those_of_a_kille
         operators[0].kill()
         killed = asyncio.get_running_loop().time()
         await eventually(each_has_one_operator, "the others to take over", 30)
-        assert asyncio.get_running_loop().time() - killed < 15
+        limit(asyncio.get_running_loop().time() - killed, 15, "the takeover")
         after = await asyncio.to_thread(shown, operators)
         assert all(after[name] == where for name, where in before.items() if where != [0]), "a cluster moved whose operator lived"
-        assert await shares() == [30, 30]
+
+        async def halves() -> bool:
+            return await shares() == [30, 30]
+
+        await eventually(halves, "the shards without a cluster to be taken too")
         for process in operators[1:]:
             assert not process.said("took this cluster over"), "two operators worked on one cluster"
     finally:
