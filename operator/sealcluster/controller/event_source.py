@@ -22,7 +22,6 @@ from sealcluster.controller.finalizer import Body
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.kube.transport import ClientIdentity
 
-TLS_CLOSE_SECONDS = 0.25
 UNUSED_FINALIZER = f"{GROUP}/unused-by-kopf"
 """kopf removes its own finalizer from every object that none of its handlers needs. So it must not have the name of ours."""
 
@@ -108,8 +107,7 @@ class EventSource:
                 raise TransientError(f"watching {PLURAL}.{GROUP}: the API server does not serve this kind")
         finally:
             self._stop.set()  # kopf waits for this flag in a thread of the loop, which could not end after a failure of the watch
-            # kopf drops its open watch without waiting for the end of TLS. If the loop ended first, the socket would be left to the garbage collector.
-            await asyncio.sleep(TLS_CLOSE_SECONDS)
+            _abort_connections()
 
     def _handlers(self) -> kopf.OperatorRegistry:
         handlers = kopf.OperatorRegistry()
@@ -141,6 +139,18 @@ class EventSource:
             self._main_loop.call_soon_threadsafe(function, *arguments)
         except RuntimeError:
             log.debug("event dropped: the main loop is closed")
+
+
+def _abort_connections() -> None:
+    """Abort all connections of the running loop.
+
+    kopf drops its watch without waiting for the server's part of the TLS shutdown, so the socket would outlive the loop.
+    """
+    loop: Any = asyncio.get_running_loop()  # asyncio has no public list of a loop's connections
+    for transport in list(loop._transports.values()):
+        is_open = transport.get_extra_info("socket").fileno() != -1
+        if is_open:  # one that has ended cannot always be aborted
+            transport.abort()
 
 
 def _kopf_settings() -> kopf.OperatorSettings:

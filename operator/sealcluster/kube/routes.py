@@ -11,6 +11,7 @@ import logging
 import socket
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 import aiohttp
@@ -114,12 +115,24 @@ def _discard(attempt: Attempt) -> None:
         attempt.result().close()
 
 
+class _AbortedOnClose(ResponseHandler):
+    """A connection that does not wait for the server's part of the TLS shutdown.
+
+    aiohttp forgets the connection of a request that is given up. With a silent server, it would outlive its pool.
+    """
+
+    def close(self) -> None:
+        self.abort()
+
+
 class RoutingConnector(aiohttp.TCPConnector):
     """A connection pool that follows `routes`, which are by address and port. All other servers are reached directly."""
 
     def __init__(self, routes: dict[tuple[str, int], Route], **settings: Any) -> None:
         super().__init__(**settings)
         self._routes, self._tls = routes, settings["ssl"]
+        handler: type[ResponseHandler] = _AbortedOnClose
+        self._factory = partial(handler, loop=self._loop)
 
     async def _create_connection(
         self,

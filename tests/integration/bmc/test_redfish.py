@@ -27,6 +27,7 @@ from sealcluster.core.ports.power import BmcTarget, Power, System
 from sealcluster.host.adapter import SshHosts
 from sealcluster.ssh.settings import SshSettings
 from sealcluster.wiring import Adapters
+from sshkit.logins import eventually
 from sshkit.sshd import Sshd
 
 HERE, PASSWORD = "127.0.0.1", "swördfish:1"
@@ -88,8 +89,8 @@ async def fake(tls):
     runner = await listen(made.answer, context)
     made.target = BmcTarget("m1", HERE, runner.addresses[0][1], "admin", PASSWORD, fingerprint=tls.fingerprint)
     yield made
+    await eventually(lambda: not runner.server.connections)  # the clean-up does not wait for a TLS shutdown
     await runner.cleanup()
-    await asyncio.sleep(0.01)  # lets the server see the end of its connections
 
 
 @pytest.fixture

@@ -1,6 +1,9 @@
 """The operator around its manager: kopf on a real API server, restarts, probes, and what kopf leaves in the object."""
 
 import asyncio
+import json
+import os
+import signal
 import time
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -8,6 +11,7 @@ from dataclasses import replace
 from itertools import count
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import aiohttp
 import pytest
@@ -26,7 +30,7 @@ from sealcluster.controller.sharing import ALL_SHARDS
 from sealcluster.controller.sharing_thread import SharingThread
 from sealcluster.engine import Report
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.errors import Conflict
+from sealcluster.kube.errors import Conflict, Unavailable
 from sealcluster.kube.lease import Lease, LeaseStore
 from sealcluster.kube.presence import PresenceReader
 from sealcluster.kube.resources import LEASES, SEALCLUSTERS
@@ -245,6 +249,56 @@ async def test_a_kind_that_was_removed_and_installed_again_is_watched_again(
         wanted = body()
         await client.create(SEALCLUSTERS, wanted, "default")
         await recorder.saw(wanted["metadata"]["name"])
+
+
+# --- an API server that does not answer the end of TLS ---------------------------------------------------------------
+@asynccontextmanager
+async def frozen(plane: Plane) -> AsyncIterator[None]:
+    pid = json.loads((plane.folder / "state.json").read_text())["processes"]["kube-apiserver"]["pid"]
+
+    async def has_stopped() -> bool:
+        return all(state == "T" for state in states_of_threads(pid))
+
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        await eventually(has_stopped, "all threads to stop, which answer until then")
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def states_of_threads(pid: int) -> list[str]:
+    return [stat.read_text().rpartition(") ")[2][0] for stat in Path(f"/proc/{pid}/task").glob("*/stat")]
+
+
+def our_connections(plane: Plane) -> list[str]:
+    """The sockets that this process has open to the API server."""
+    ours = {descriptor.resolve().name for descriptor in Path("/proc/self/fd").iterdir()}
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    to_the_server = [f"socket:[{row[9]}]" for row in rows if row[2].endswith(f":{urlsplit(plane.server).port:04X}")]
+    return [name for name in to_the_server if name in ours]
+
+
+async def test_an_operator_that_ends_leaves_no_connection_to_a_frozen_server(plane: Plane) -> None:
+    async with AsyncExitStack() as until_the_check:
+        async with operator(plane) as (recorder, _):
+            wanted = body()
+            await asyncio.to_thread(plane.kubectl, "create", "-f", "-", input=yaml.safe_dump(wanted))
+            await recorder.saw(wanted["metadata"]["name"])
+            assert our_connections(plane)
+            await until_the_check.enter_async_context(frozen(plane))
+        assert our_connections(plane) == []
+
+
+async def test_a_request_that_is_given_up_leaves_no_connection_to_a_frozen_server(plane: Plane) -> None:
+    transport = await Transport.from_file(plane.kubeconfig)
+    await transport.request("GET", f"{plane.server}/version", doing="connecting")
+    assert our_connections(plane)
+    async with frozen(plane):
+        with pytest.raises(Unavailable, match="no answer"):
+            await transport.request("GET", f"{plane.server}/version", doing="asking", seconds=0.1)
+        await transport.close()
+        assert our_connections(plane) == []
 
 
 # --- replicas --------------------------------------------------------------------------------------------------------

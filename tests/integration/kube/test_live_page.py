@@ -155,6 +155,7 @@ async def test_a_stream_tells_changes_of_what_the_viewer_may_see_only(page: Page
                 seen += json.loads(line[6:]) if line.startswith(b"data: ") else ""
         assert "azure-cluster" in seen
         assert "crimson" not in seen
+        stream.connection.transport.abort()  # a TLS shutdown waits for the operator, and may outlast this test's event loop
 
 
 async def test_a_stream_ends_when_the_right_is_withdrawn(page: Page) -> None:

@@ -50,6 +50,7 @@ async def api(tmp_path):
     await site.start()
     kubeconfig = admin_kubeconfig("c", f"https://{INSIDE}", NAME, certificate.read_text(), certificate.read_text(), key.read_text())
     yield SimpleNamespace(port=runner.addresses[0][1], kubeconfig=kubeconfig, site=site, certificate=certificate)
+    await eventually(lambda: not runner.server.connections)  # the clean-up does not wait for a TLS shutdown
     await runner.cleanup()
 
 
