@@ -73,7 +73,7 @@ audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, 
 test: check test-rest-unit ## all that must pass before a merge: check, the rest of unit tests and scenarios, integration, the core of e2e
 	@# Tests of real programs often wait. Simulations have a clock of their own, so they can take the processor time that is left.
 	@mkdir -p build; nice -n 19 $(MAKE) --no-print-directory test-rest-sim >build/test-rest-sim.log 2>&1 & rest=$$!; failed=0; \
-	$(MAKE) --no-print-directory test-integration test-e2e-core || failed=1; \
+	$(MAKE) --no-print-directory --keep-going test-integration test-e2e-core || failed=1; \
 	wait $$rest || failed=1; cat build/test-rest-sim.log; exit $$failed
 
 test-rest: test-rest-unit test-rest-sim ## unit tests, tooling tests and simulations that check leaves out
@@ -85,9 +85,9 @@ test-rest-sim: $(STAMP)
 	$(BIN)/pytest -q -n $(JOBS) --dist worksteal --run rest tests/sim
 
 test-integration: $(STAMP)
-	$(BIN)/pytest -q -n 2 --dist loadfile --ignore tests/integration/lab tests/integration
 	@# The lab's own tests look at everything that runs on this computer, so no other lab may start beside them.
-	$(BIN)/pytest -q tests/integration/lab
+	trap 'exit 130' INT; failed=0; $(BIN)/pytest -q -n 2 --dist loadfile --ignore tests/integration/lab tests/integration || failed=1; \
+	$(BIN)/pytest -q tests/integration/lab || failed=1; exit $$failed
 
 test-e2e-core: $(STAMP)
 	$(BIN)/pytest -q -m core tests/e2e
