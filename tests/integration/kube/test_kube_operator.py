@@ -395,7 +395,7 @@ def shown(operators: list[OperatorProcess]) -> dict[str, list[int]]:
 
 
 async def test_three_processes_share_clusters_and_two_take_over_those_of_a_killed_one(
-    plane: Plane, client: KubeClient, tmp_path: Path, limit
+    plane: Plane, client: KubeClient, tmp_path: Path
 ) -> None:
     await client.create(NAMESPACES, {"metadata": {"name": "shared"}})
     names = {f"shared-{number}" for number in range(30)}
@@ -429,7 +429,7 @@ async def test_three_processes_share_clusters_and_two_take_over_those_of_a_kille
         operators[0].kill()
         killed = asyncio.get_running_loop().time()
         await eventually(each_has_one_operator, "the others to take over", 30)
-        limit(asyncio.get_running_loop().time() - killed, 15, "the takeover")
+        assert asyncio.get_running_loop().time() - killed < 15
         after = await asyncio.to_thread(shown, operators)
         assert all(after[name] == where for name, where in before.items() if where != [0]), "a cluster moved whose operator lived"
 
