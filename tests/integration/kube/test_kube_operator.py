@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import os
 import signal
 import time
 from collections.abc import AsyncIterator, Mapping
@@ -22,6 +21,7 @@ from labkit.crds import install
 from labkit.operator_process import Operator as OperatorProcess
 from labkit.plane import NAMESPACES
 from sealab.plane import Plane
+from sealab.plane.process import Process
 from sealcluster.controller.manager import Manager
 from sealcluster.controller.phase_durations import Histogram
 from sealcluster.controller.runner import Operator
@@ -254,17 +254,17 @@ async def test_a_kind_that_was_removed_and_installed_again_is_watched_again(
 # --- an API server that does not answer the end of TLS ---------------------------------------------------------------
 @asynccontextmanager
 async def frozen(plane: Plane) -> AsyncIterator[None]:
-    pid = json.loads((plane.folder / "state.json").read_text())["processes"]["kube-apiserver"]["pid"]
+    server = Process(**json.loads((plane.folder / "state.json").read_text())["processes"]["kube-apiserver"])
 
     async def has_stopped() -> bool:
-        return all(state == "T" for state in states_of_threads(pid))
+        return all(state == "T" for state in states_of_threads(server.pid))
 
-    os.kill(pid, signal.SIGSTOP)
+    server.send(signal.SIGSTOP)
     try:
         await eventually(has_stopped, "all threads to stop, which answer until then")
         yield
     finally:
-        os.kill(pid, signal.SIGCONT)
+        server.send(signal.SIGCONT)
 
 
 def states_of_threads(pid: int) -> list[str]:
