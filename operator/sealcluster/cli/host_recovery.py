@@ -27,6 +27,7 @@ from sealcluster.cli.options import ClusterOptions, LoginOptions, RegistryOption
 from sealcluster.cli.reconcile import converge_annotated, with_generation
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
+from sealcluster.core.activities import Activity, cluster_activities, has_existed
 from sealcluster.core.builtin import is_built_in
 from sealcluster.core.errors import SealError
 from sealcluster.core.facts import HostFacts
@@ -207,10 +208,10 @@ def _refuse_existing(context: Context, records: Records, found: _Found) -> None:
     """Only records that hold nothing of their own are replaced: those without hosts, and unconfirmed ones with the host's keys."""
     handover.refuse(records.directory, "recovering")
     state = context.environment.run(records.management.load_state())[0]
-    if state is None or not (state.inventory or state.init.initialized or state.rebuild):
+    if state is None or not (state.inventory or has_existed(state)):
         return
     same = state.cluster_id == found.state.cluster_id
-    unconfirmed = same and state.from_backup and not state.rebuild
+    unconfirmed = same and state.from_backup and Activity.REBUILD not in cluster_activities(state)
     if unconfirmed and context.environment.run(records.management.load_pki()) in (None, found.pki):
         return
     why = f"{records.directory} holds the records of {'this' if same else 'another'} cluster"

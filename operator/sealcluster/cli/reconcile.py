@@ -336,7 +336,7 @@ def _run_engine(
                 return await converge(desired, ports, listen, wait.timeout_seconds, is_new=records.is_new(), asked=asked)
 
         report = context.environment.run(work())
-        if not report.view.state.rebuild:
+        if not report.view.rebuilding:
             lost_control_plane.forget(records.directory)
         if report.ready and POWER_ANNOTATION not in (asked or {}):
             count = len(report.view.desired)

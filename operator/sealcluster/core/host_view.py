@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
@@ -71,6 +72,11 @@ class HostView:
     """Seconds since the observation of `facts` began."""
     outage: Outage | None = None
     """Its outage, unless that has ended."""
+    activities: frozenset[Activity] = field(init=False, compare=False)
+    """What it is busy with."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "activities", host_activities(self))
 
     def with_outage(self, outage: Outage | None) -> HostView:
         """A copy with this record of an outage."""
@@ -117,11 +123,9 @@ class HostView:
         return expected and self.error is not None and not self.error.terminal
 
     @property
-    def maintenance(self) -> bool:
-        """True if a person has set the host aside, or has it switched off. Nothing is changed there but its Node, which is drained."""
-        if self.spec is None or self.leaving:
-            return False
-        return bool(self.spec.maintenance) or (self.outage is not None and self.outage.drains)
+    def set_aside(self) -> bool:
+        """True for a host in maintenance. The cluster is judged without it. To choose a host for an action, ask its `Permit`."""
+        return Activity.MAINTENANCE in self.activities
 
     @property
     def kubelet_text(self) -> str:

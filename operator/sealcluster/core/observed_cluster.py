@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from sealcluster.api.remedies import ManagedBy
+from sealcluster.core.activities import Activity, cluster_activities
 from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.container_images import registry_content
 from sealcluster.core.deliveries import ImageUse, deliveries_of
@@ -150,7 +151,22 @@ class ObservedCluster:
         """The host's clock, which its journal and its certificates go by. The operator's own clock may have jumped since the observation."""
         return host.clock if host.clock is not None else self.now + (host.facts.skew if host.facts is not None else 0.0)
 
-    # --- running actions ---------------------------------------------------------------------------------------
+    # --- what is under way -------------------------------------------------------------------------------------
+    @cached_property
+    def activities(self) -> frozenset[Activity]:
+        """What the cluster as a whole is busy with. Each host has its own activities."""
+        return cluster_activities(self.state, deleting=self.deleting)
+
+    @property
+    def restoring(self) -> bool:
+        """True while etcd is being restored. What the control plane shows meanwhile says nothing about its health."""
+        return Activity.RESTORE in self.activities
+
+    @property
+    def rebuilding(self) -> bool:
+        """True until the first new host has replaced a lost control plane."""
+        return Activity.REBUILD in self.activities
+
     @cached_property
     def running_keys(self) -> frozenset[str]:
         """Keys of the running actions."""
@@ -179,7 +195,7 @@ class ObservedCluster:
     def belongs_to_lost_control_plane(self, host: HostView) -> bool:
         """True for a host of the control plane that was given up as lost, while a new one is built. Nothing is changed on it."""
         owner = host.facts.owner if host.facts is not None else None
-        given_up = bool(self.state.rebuild) and host.is_control_plane and host.entry is None
+        given_up = self.rebuilding and host.is_control_plane and host.entry is None
         return given_up and owner is not None and owner.cluster_id == self.state.cluster_id
 
     @cached_property
@@ -255,7 +271,7 @@ class ObservedCluster:
     @cached_property
     def redundant(self) -> bool:
         """Tells whether no single host may matter to pulls and DNS. See `StateRecord.redundant`."""
-        is_new = not (self.state.init.attempt or self.initialized or self.state.rebuild or self.adopted)
+        is_new = not (self.state.init.attempt or self.initialized or self.rebuilding or self.adopted)
         return self.state.redundant or is_new or self._gains_registry_host()
 
     def _gains_registry_host(self) -> bool:
@@ -296,7 +312,7 @@ class ObservedCluster:
     def leader(self) -> HostView | None:
         """A reachable control-plane host whose API server answers: the first in the spec's order. It need not be etcd's leader."""
         for host in self.serving_control_plane:
-            if host.facts is not None and host.name in self.cluster.ready_control_plane and not host.maintenance:
+            if host.facts is not None and host.name in self.cluster.ready_control_plane and not host.set_aside:
                 return host
         return None
 
@@ -440,7 +456,7 @@ class ObservedCluster:
     # --- health ------------------------------------------------------------------------------------------------
     def failing(self, host: HostView) -> bool:
         """True if the host is unreachable, its own actions keep failing, or it is set aside. Other hosts do not wait for it."""
-        return host.error is not None or host.name in self._failing or host.maintenance
+        return host.error is not None or host.name in self._failing or host.set_aside
 
     def down(self, host: HostView) -> bool:
         """True if neither we nor the cluster's API server can reach the host. If only we cannot, it may still serve the other hosts."""
@@ -461,11 +477,11 @@ class ObservedCluster:
         if not self.cluster.reachable:
             return for_health("an API server")
         for host in self.control_plane:
-            if host.name not in self.cluster.ready_control_plane and not host.maintenance:
+            if host.name not in self.cluster.ready_control_plane and not host.set_aside:
                 return for_health(f"the API server on {host.name}", host.name)
         for host in self.desired:
             node = self.node(host)
-            if not host.maintenance and (node is None or not node.ready):
+            if not host.set_aside and (node is None or not node.ready):
                 return for_health(f"node {host.name} to be Ready", host.name)
         return None if self.cluster.dns_ready else for_health("CoreDNS")
 

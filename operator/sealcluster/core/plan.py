@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass, replace
 from enum import Enum, auto
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.permits import Input, Permit
 from sealcluster.core.waits import OWN_HOST, Awaited, Wait
 
 
@@ -44,6 +45,8 @@ class ActionType:
     """It has no default, so that no new action passes the gate by oversight."""
     changes_members: bool = False
     """True if it adds or readdresses a member of etcd. Two phases may plan such actions in one pass, and only one of them starts."""
+    permit: Permit | None = None
+    """When it may run, if that differs from `Phase.permit`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,8 +88,6 @@ class Action:
     """True if the cluster matches its spec without it, such as a snapshot. It never changes Ready, and is no part of the plan that people see."""
     repairs: bool = False
     """True if its host, or without a host the control plane, stays unhealthy until it has run."""
-    despite_hold: bool = False
-    """True if it may run although the records are in doubt or incomplete, such as switching a host on."""
     details: tuple[str, ...] = ()
     """A line for each thing that it takes over, deletes or keeps. Only `Phase.preview` finds them out."""
 
@@ -135,14 +136,6 @@ CONNECT = "connect"
 """Phase of the problem of a host that cannot be observed."""
 
 
-class TextUse(Enum):
-    """What the spec takes a text from a Secret or ConfigMap for, if only a few phases need it."""
-
-    API_SERVER = auto()
-    REGISTRIES = auto()
-    TASK = auto()
-
-
 @dataclass(frozen=True, slots=True)
 class Problem:
     """Something that prevents a phase from finishing, with everything a person needs to know."""
@@ -160,10 +153,8 @@ class Problem:
     """True if housekeeping failed. The cluster and its hosts are as they should be."""
     excludes: bool = False
     """True if the host is left out until somebody changes it. Such hosts are observed often."""
-    missing_text: bool = False
-    """True if a text cannot be read that may belong to the files of hosts. Phases that need no texts go on."""
-    text_use: TextUse | None = None
-    """Set if a text with this use cannot be read. Only the phases that name the use wait."""
+    missing: Input | None = None
+    """Set if a text from a Secret or ConfigMap cannot be read. Only the actions that need this input wait."""
     subject: str = ""
     """The image that it is about, if any."""
 

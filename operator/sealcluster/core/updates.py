@@ -99,7 +99,7 @@ class Updates:
     @cached_property
     def refusing_kubelets(self) -> tuple[HostView, ...]:
         """Unconfigured hosts of the spec whose kubelet has refused the settings that it tried last. Those in maintenance are left out."""
-        hosts = (host for host in self.view.desired if host.name in self.unconfigured and not host.maintenance)
+        hosts = (host for host in self.view.desired if host.name in self.unconfigured and not host.set_aside)
         entries = ((host, host.facts.journal.get(SETTINGS_JOB)) for host in hosts if host.facts is not None)
         return tuple(host for host, entry in entries if entry is not None and entry.rc == KUBELET_REFUSED)
 
@@ -135,7 +135,7 @@ class Updates:
     @cached_property
     def updating_control_plane(self) -> str:
         """A control-plane host whose update has begun and not ended, and which may therefore stop at any time; empty: none."""
-        hosts = (h for h in self.view.control_plane if not h.maintenance)
+        hosts = (h for h in self.view.control_plane if not h.set_aside)
         return next((h.name for h in hosts if h.name in self.updating or (h.entry is not None and h.entry.drained_for_update)), "")
 
     @cached_property

@@ -35,13 +35,14 @@ from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.engine.polling import POLL, Pace, Polling
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.progress_deadline import ProgressDeadline
-from sealcluster.engine.records_guard import RecordsGuard, phases_to_cancel, plans_under_hold
+from sealcluster.engine.records_guard import RecordsGuard
 from sealcluster.engine.reference_watch import ReferenceWatch
 from sealcluster.engine.scheduler import Scheduler
 from sealcluster.engine.state_store import StateStore, is_change, with_accepted
 from sealcluster.engine.supply import supply
 from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.pull_images import pull_action
+from sealcluster.rules.gate import Gate
 from sealcluster.rules.gates import waits_at_gates
 from sealcluster.rules.host_removal import out_of_reach
 from sealcluster.rules.removal_approval import with_approval_spent
@@ -154,7 +155,7 @@ class Engine:
         if self._observer.to_drain or self._observer.gates.watching:
             await self._observer.observe_cluster()
         view = self._observer.view({})
-        plans = _without_housekeeping(self._plans(view))
+        plans = _without_housekeeping(self._planner.plans(view))
         if previews:
             plans = {name: await self._planner.phases[name].preview(self._executor, view, plan) for name, plan in plans.items()}
         return make_report(view, self._planner.phases, plans, {}, {})
@@ -229,8 +230,10 @@ class Engine:
         for _ in range(CONFLICTS):
             view = self._observer.view({})
             actions: list[Action] = []
+            gate = Gate(view)
             for phase in self._planner.phases.values():
-                actions.extend(action for action in phase.closing(view) if action.key not in failures)
+                due = (action for action in phase.closing(view) if action.key not in failures)
+                actions.extend(action for action in due if not gate.wait_of(phase.permit_of(view, action), action.host))
             tried |= {action.key for action in actions}
             await self._scheduler.finish(view, actions)
             if self._scheduler.fenced is not None:
@@ -277,10 +280,6 @@ class Engine:
             desired = replace(desired, spec=spec_that_ran(desired.spec, state))
         self._observer.desired = desired
 
-    def _plans(self, view: ClusterView) -> dict[str, PhasePlan]:
-        """Return the plan of each phase. Actions that the view's hold forbids wait in them."""
-        return plans_under_hold(view, self._planner.phases, self._planner.plans(view))
-
     async def _decide(self) -> tuple[ClusterView, dict[str, PhasePlan], float]:
         """Compare the records with the hosts, and plan. Start again whenever that changes the records.
 
@@ -302,7 +301,7 @@ class Engine:
             view = self._observer.view(self._scheduler.running)
             if await self._guard.review(view):
                 continue
-            plans = self._plans(view)
+            plans = self._planner.plans(view)
             view_is_outdated = await self._guard.record(view, self._imminent_work(view, plans))
             if not view_is_outdated:
                 return view, plans, began
@@ -317,12 +316,10 @@ class Engine:
         view, plans, began = await self._decide()
         self._background.observe_backups()
         self._pace.count(self, len(view.hosts))
-        self._scheduler.cancel(phases_to_cancel(view, self._planner.phases))
         self._observer.to_drain = _hosts_to_drain(plans)
         self._watch_gates(needed=waits_at_gates(plans) and not view.spec.paused)
-        self._scheduler.cancel_obsolete(view, plans)
-        self._scheduler.start(view, plans)
-        plans = _without_housekeeping(plans)
+        self._scheduler.cancel_obsolete(view)
+        plans = _without_housekeeping(self._scheduler.start(view, plans))
         if self._scheduler.changing:
             self._polling.active(view.monotonic)
         report = self._report(view, plans)

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from sealcluster.api import SealClusterSpec, made_from
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core import paths
+from sealcluster.core.activities import has_existed
 from sealcluster.core.authorities import rotating
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.facts import HostFacts
@@ -31,7 +32,7 @@ _ROOTFS = re.compile(rf"{paths.DATA_ROOT}/data/([^/]+)/rootfs/")
 
 def former_cluster(view: ClusterView) -> HostView | None:
     """Returns a control-plane host of another cluster if these records have no host yet, and no control-plane host is free."""
-    if view.state.inventory or view.initialized or view.state.rebuild or view.deleting:
+    if view.state.inventory or has_existed(view.state) or view.deleting:
         return None
     answering = [(host, host.facts.owner) for host in view.control_plane if host.facts is not None]
     taken = [host for host, owner in answering if owner is not None and owner.cluster_id != view.state.cluster_id]

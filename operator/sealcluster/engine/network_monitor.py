@@ -8,7 +8,9 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.core.activities import running_restore
 from sealcluster.core.facts import ClusterFacts, HostFacts
+from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, NETWORK_CHANGING_JOBS
 from sealcluster.core.network_facts import NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
 from sealcluster.core.pod_network import Finding, NetworkEvidence, NetworkVerdict, Target, is_missing, judge
@@ -381,7 +383,7 @@ class NetworkMonitor:
     def _judge(self) -> NetworkVerdict:
         """Gather the evidence that still holds, and return the verdict on it."""
         inputs = self._inputs
-        if inputs is None or not inputs.cluster.reachable or inputs.state.restore.running:
+        if inputs is None or not inputs.cluster.reachable or running_restore(inputs.state):
             return NetworkVerdict()
         hosts = {name: self._hosts[name] for name in self._ring if name in self._hosts}
         if self._objects is None:
@@ -437,13 +439,13 @@ def _findings(name: str, probe: Probe, outcomes: Mapping[str, Outcome], pods: Po
 
 def _hosts_in_service(spec: SealClusterSpec, state: StateRecord, cluster: ClusterFacts) -> Iterator[str]:
     """Yield the hosts whose Node is Ready, unless they are being updated, moved, maintained or removed."""
-    if state.restore.running:
+    if running_restore(state):
         return
     for host in spec.hosts:
         entry = state.inventory.get(host.name)
         node = cluster.nodes.get(host.name)
         if entry is None or node is None or not node.ready:
             continue
-        is_out_of_service = host.maintenance or entry.leaving or entry.drained or entry.moved_from
+        is_out_of_service = entry.drained or HostView(host.name, host, entry).activities
         if not is_out_of_service:
             yield str(host.name)

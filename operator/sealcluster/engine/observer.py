@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy, Host, Reason
+from sealcluster.core.activities import was_powered_on
 from sealcluster.core.api_server_files import check_text, is_on_hosts
 from sealcluster.core.errors import HostAnswers, SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
@@ -15,7 +16,7 @@ from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
-from sealcluster.core.state import UNKNOWN_MACHINE, Step
+from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
@@ -305,8 +306,7 @@ class Observer(Knowledge):
         terminal = isinstance(error, TerminalError)
         entry = self.state.inventory.get(name)
         is_updating = entry is not None and entry.drained_for_update
-        outage = self.state.outages.get(name)
-        is_switched_on = outage is not None and outage.step == Step.BOOT and not terminal
+        is_switched_on = was_powered_on(self.state, name) and not terminal
         may_be_booting = is_switched_on or (is_updating and not terminal and now - observation.unreachable_since < BOOT_TIME)
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())
         if may_be_booting:

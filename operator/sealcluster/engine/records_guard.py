@@ -8,55 +8,22 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
+from sealcluster.core.activities import has_existed
 from sealcluster.core.errors import SealError
 from sealcluster.core.generation import Generation, new_manager
-from sealcluster.core.plan import Action, Hold, PhasePlan
+from sealcluster.core.plan import Action, Hold
 from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.key_reader import TIMEOUT, KeyReader
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.take_over import without_superseded_work
-from sealcluster.phases import Phase
 from sealcluster.rules import generations, running_spec, waits
 
 log = logging.getLogger("sealcluster.engine")
-
-
-def plans_under_hold(view: ClusterView, phases: Mapping[str, Phase], plans: dict[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """Return the plans with their actions waiting for the view's hold, if it has one. Snapshots go on.
-
-    The actions stay in the plans, so that people can see what a take-over would do.
-    """
-    hold = view.hold
-    if hold is None:
-        return plans
-    result = dict(plans)
-    for name, plan in plans.items():
-        if not _acts_during_hold(view, phases[name]):
-            actions = tuple(each if each.despite_hold else replace(each, waiting_for=hold.waiting_for, watch=()) for each in plan.actions)
-            result[name] = replace(plan, actions=actions)
-    return result
-
-
-def phases_to_cancel(view: ClusterView, phases: Mapping[str, Phase]) -> set[str]:
-    """Return the names of the phases whose running actions must end now, because the records turned out to be old."""
-    needs_take_over = view.hold is not None and bool(view.hold.take_over)
-    if not needs_take_over:
-        return set()
-    return {name for name, phase in phases.items() if not _acts_during_hold(view, phase)}
-
-
-def _acts_during_hold(view: ClusterView, phase: Phase) -> bool:
-    """Return whether the phase may act although the records must not be applied."""
-    if phase.local:
-        return True
-    # A restore brings an operator inside the cluster back with old records. Even its snapshots would fence the command
-    # that restores.
-    return not phase.needs_records and not view.inside
 
 
 class RecordsGuard:
@@ -77,7 +44,7 @@ class RecordsGuard:
     async def review(self, view: ClusterView) -> bool:
         """Compare the records with the hosts. Take the cluster over if nothing differs, or if a person asks for it."""
         state = view.state
-        may_exist = view.initialized or state.rebuild or view.deleting
+        may_exist = has_existed(state) or view.deleting
         if not may_exist:
             return self._set_hold(view, None)
         if await self._keys.read(view):
@@ -135,7 +102,7 @@ class RecordsGuard:
             return False
         if generations.needs_generation(current, parts, has_work=any(not action.housekeeping for action in work)):
             return await self._begin_generation(view, parts)
-        staying = (host for host in witnesses if not host.maintenance and not host.leaving)
+        staying = (host for host in witnesses if not host.set_aside and not host.leaving)
         behind = [host.name for host in staying if host.facts is not None and host.facts.generation != current]
         return await self._announce(behind, current)
 

@@ -9,18 +9,27 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 
+from sealcluster.core.activities import Activity
 from sealcluster.core.errors import Fenced, SealError, StateConflict
+from sealcluster.core.permits import Input
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.ports import Progress
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.engine.action_results import ActionResults
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
-from sealcluster.phases import Context
+from sealcluster.phases import Context, Phase
+from sealcluster.rules import waits
+from sealcluster.rules.gate import Gate
 
 log = logging.getLogger("sealcluster.engine")
+
+_CONFIRMATIONS = frozenset({Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE})
+_ENDINGS = frozenset({Activity.DELETION, Activity.REMOVAL})
 
 
 class Scheduler:
@@ -63,10 +72,10 @@ class Scheduler:
         """True if nothing runs."""
         return not self._tasks
 
-    def start(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> None:
-        """Start every action that can run now."""
+    def start(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> Mapping[str, PhasePlan]:
+        """Start every action that can run now. Return the plans with a wait on those that another action or job holds up."""
         if self._observer.desired.spec.paused:
-            return
+            return plans
         self.blocked.clear()
         planned = list(all_actions(plans))
         current_keys: set[str] = set()
@@ -76,23 +85,24 @@ class Scheduler:
         by_host: dict[str, list[Action]] = {}
         for action in self.running.values():
             by_host.setdefault(action.host, []).append(action)
-        acting = {name for name in plans if self._planner.may_act(view, name)}
+        held: dict[str, Wait] = {}
         for action in planned:
-            may_act = action.phase in acting or action.despite_hold
-            if not may_act or action.waiting_for:
-                continue
-            if action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
+            if action.waiting_for or action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
                 continue
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):
                 self.blocked.add(action.host)
-                continue
-            if action.type.changes_members and any(other.type.changes_members for other in self.running.values()):
-                continue
-            if self._results.fail_if_futile(action, self._planner.phases[action.phase]):
-                continue
-            self.running[action.queue] = action
-            by_host.setdefault(action.host, []).append(action)
-            self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
+                held[action.key] = waits.for_time(f"another job on {action.host} to end", action.host)
+            elif action.type.changes_members and (other := self._change_of_members()):
+                held[action.key] = waits.etcd_change(other.host)
+            elif not self._results.fail_if_futile(action, self._planner.phases[action.phase]):
+                self.running[action.queue] = action
+                by_host.setdefault(action.host, []).append(action)
+                self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
+        return {name: _with_waits(plan, held) for name, plan in plans.items()} if held else plans
+
+    def _change_of_members(self) -> Action | None:
+        """Return the running action that adds or readdresses a member of etcd, if there is one."""
+        return next((action for action in self.running.values() if action.type.changes_members), None)
 
     async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
         """Carry out these actions concurrently, after all others were stopped."""
@@ -128,33 +138,18 @@ class Scheduler:
         for task in self._tasks.values():
             task.cancel()
 
-    def cancel(self, phases: AbstractSet[str]) -> None:
-        """Cancel the actions of these phases, as a pause does, except for those that no hold stops."""
-        for queue, action in self.running.items():
-            if action.phase in phases and not action.despite_hold:
-                self._tasks[queue].cancel()
-
-    def cancel_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> None:
-        """Cancel the actions that a deletion, an edit, or the removal of their host, has made obsolete.
+    def cancel_obsolete(self, view: ClusterView) -> None:
+        """Cancel the actions that a deletion, an edit, the removal of their host, or newer records have made obsolete.
 
         Their jobs end by themselves, or cleaning ends them. This is as safe as a crash.
         """
+        if not self.running:
+            return
+        gate = Gate(view)
         for queue, action in self.running.items():
-            if self._is_obsolete(view, plans, action) or self._planner.phases[action.phase].is_withdrawn(view, action):
+            phase = self._planner.phases[action.phase]
+            if _is_obsolete(view, gate, phase, action) or phase.is_withdrawn(view, action):
                 self._tasks[queue].cancel()
-
-    def _is_obsolete(self, view: ClusterView, plans: Mapping[str, PhasePlan], action: Action) -> bool:
-        """Return True if the cluster is being deleted, or the action's host is leaving and it is no longer planned."""
-        phase = self._planner.phases[action.phase]
-        if not phase.cancel_on_deletion:
-            return False
-        if view.deleting:
-            return not phase.during_deletion
-        host = view.hosts.get(action.host)
-        if host is None or not host.leaving or phase.acts_on_leaving_hosts:
-            return False
-        plan = plans.get(action.phase, PhasePlan())
-        return not any(planned.key == action.key for planned in plan.actions)
 
     async def wait(self, event: asyncio.Event, others: AbstractSet[asyncio.Task[None]], seconds: float) -> bool:
         """Wait until an action or another task ends, or the event is set. Return False if `seconds` pass first."""
@@ -259,3 +254,18 @@ class Scheduler:
             observer.drained.add,
             remember_differences,
         )
+
+
+def _with_waits(plan: PhasePlan, held: Mapping[str, Wait]) -> PhasePlan:
+    """Return the plan with these waits on its actions. `held` has them by the key of the action."""
+    actions = (replace(action, waiting_for=held[action.key], watch=()) if action.key in held else action for action in plan.actions)
+    return replace(plan, actions=tuple(actions))
+
+
+def _is_obsolete(view: ClusterView, gate: Gate, phase: Phase, action: Action) -> bool:
+    """Return True if the gate would not admit this running action any more, for a reason that does not pass."""
+    permit = phase.permit_of(view, action)
+    records_are_old = view.hold is not None and bool(view.hold.take_over)
+    if records_are_old and not _CONFIRMATIONS.isdisjoint(gate.lacking(permit)):
+        return True
+    return phase.cancel_on_deletion and not _ENDINGS.isdisjoint(gate.conflicts(permit, action.host))

@@ -17,6 +17,7 @@ from dataclasses import replace
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, Network, made_from
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.validation.immutable_fields import CONVERTED
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import replaced
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
@@ -26,6 +27,7 @@ from sealcluster.core.inspection import HostInspection
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.key_files import IN_USE, OWN_FILES, SERVICE_ACCOUNT_FILES, pair_in
 from sealcluster.core.ops import Claim, Job, TakeSnapshot
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
@@ -60,6 +62,7 @@ class Adopt(Phase):
 
     name = "adopt"
     title = "adopting the cluster"
+    permit = HOST_WORK.also_during(Activity.REMOVAL)
     milestone = True
     changes_nodes = True
     cancel_on_deletion = False

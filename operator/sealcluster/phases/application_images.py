@@ -17,6 +17,7 @@ from sealcluster.api import AddOnState
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.images import ConfigStrategy
 from sealcluster.core import paths
+from sealcluster.core.activities import Activity
 from sealcluster.core.add_ons import add_on_job
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.errors import JobFailed, SealError, TerminalError
@@ -24,6 +25,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.ops import Job, RunCommands
+from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
@@ -85,6 +87,7 @@ class ApplicationImages(Phase):
 
     name = "application-images"
     title = "running the images' commands"
+    permit = CLUSTER_WORK.also_during(Activity.REMOVAL)
     milestone = True
     changes_nodes = True
 
@@ -439,7 +442,7 @@ def _lets_pass(view: ClusterView, earlier: Action | None, image: ImageInfo) -> b
 
 def _lacks_referenced_configs(view: ClusterView) -> bool:
     """Return True while a Secret or ConfigMap that the spec refers to cannot be read."""
-    return any(problem.missing_text for problem in view.problems)
+    return any(problem.missing is Input.HOST_FILES for problem in view.problems)
 
 
 def _has_successful_record(view: ClusterView, image: ImageInfo) -> bool:
@@ -520,7 +523,7 @@ def _commands_runner(view: ClusterView, image: ImageInfo) -> HostView | None:
         if ApplicationImages.key(host.name, RUN, image.name) in view.running_keys or running_job(host, step):
             return host
     for host in view.joined_control_plane:
-        if host.facts is None or host.maintenance or host.leaving:  # no action of this phase starts there
+        if host.facts is None or not CLUSTER_WORK.allows(host):
             continue
         job = host.facts.jobs.get(step)
         has_same_job = job is not None and job.digest == identity

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from sealcluster.api import API_VERSION, KIND
 from sealcluster.api.conditions import Reason
+from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
@@ -33,8 +34,8 @@ class StoreBackups(Phase):
 
     name = BACKUPS
     title = "storing backups"
+    permit = CLUSTER_WORK.without(Input.HOST_FILES)
     installs = False
-    needs_referenced_configs = False
 
     def __init__(self, *, at_once: bool = False) -> None:
         """Create the phase. `at_once` skips the delay after the start, for a command that waits for the backup."""
@@ -93,7 +94,7 @@ def saving_keys(view: ClusterView) -> bool:
     """
     if not keys_awaiting_backup(view):
         return False
-    if view.spec.paused or any(problem.cluster for problem in view.problems) or view.state.restore.running:
+    if view.spec.paused or any(problem.cluster for problem in view.problems) or view.restoring:
         return False
     if not backups_finished(view):
         return True

@@ -17,7 +17,8 @@ from sealcluster.core.facts import HostFacts, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import File, Job, JobResult, Pieces
-from sealcluster.core.plan import Action, ActionType, PhasePlan, TextUse, action_key
+from sealcluster.core.permits import Permit
+from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Progress, Records, Workload
 from sealcluster.core.ports.power import Power, System
 from sealcluster.core.state import StateRecord
@@ -152,6 +153,8 @@ class Phase(ABC):
     """Stable identifier, such as ``join-workers``."""
     title: ClassVar[str]
     """Text for people: a present participle, such as ``joining workers``."""
+    permit: ClassVar[Permit]
+    """When its actions may run, unless their type has a permit of its own. It has no default, so that every phase decides."""
 
     local: ClassVar[bool] = False
     """True if its actions change nothing but this process' own content store."""
@@ -168,22 +171,6 @@ class Phase(ABC):
     """True if its actions may change what the managed cluster's API reports."""
     cancel_on_deletion: ClassVar[bool] = True
     """False if a running action must end by itself even though its host is about to be cleaned."""
-    during_deletion: ClassVar[bool] = False
-    """True if it plans and acts beside the teardown too."""
-    during_restore: ClassVar[bool] = False
-    """True if it plans while etcd is being restored. All others wait for the end."""
-    needs_referenced_configs: ClassVar[bool] = True
-    """False if it acts while a Secret or ConfigMap with a file of the hosts is missing."""
-    needs_texts: ClassVar[frozenset[TextUse]] = frozenset()
-    """The other texts from Secrets and ConfigMaps without which its actions wait."""
-    needs_records: ClassVar[bool] = True
-    """False if it acts while the cluster's keys are missing, or its records do not match the hosts."""
-    acts_in_maintenance: ClassVar[bool] = False
-    """True if its actions also run on hosts in maintenance."""
-    needs_every_host: ClassVar[bool] = False
-    """True if its work is for the whole cluster, so that its actions on hosts in maintenance wait instead of being left out."""
-    acts_on_leaving_hosts: ClassVar[bool] = False
-    """True if its actions go on while their host leaves the cluster."""
     installs: ClassVar[bool] = True
     """False if it installs nothing of SealCluster's on a host. Only such phases take part in an adopted cluster."""
     exclusive_jobs: ClassVar[frozenset[str]] = frozenset()
@@ -204,13 +191,9 @@ class Phase(ABC):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one action of this phase's plan."""
 
-    def texts_for(self, view: ClusterView, action: Action) -> frozenset[TextUse]:
-        """Return those of `needs_texts` without which this action waits."""
-        return self.needs_texts
-
-    def needs_all_images(self, view: ClusterView, action: Action) -> bool:
-        """Return True if the action waits while an image is unknown that may put files on hosts, or rule out a version."""
-        return False
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Return the permit with which this action passes the gate."""
+        return action.type.permit or self.permit
 
     def is_withdrawn(self, view: ClusterView, action: Action) -> bool:
         """Return True if an edit of the spec has taken this running action back, so that it must not go on."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RESET_JOB
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -28,6 +29,7 @@ class Bootstrap(Phase):
 
     name = "bootstrap"
     title = "bootstrapping hosts"
+    permit = HOST_WORK
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next script of each claimed host that has not joined."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -25,6 +26,7 @@ class CertificateAuthorities(Phase):
 
     name = "certificate-authorities"
     title = "creating certificate authorities"
+    permit = CLUSTER_WORK
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan their creation before `kubeadm init`. If they are missing later, report a problem."""

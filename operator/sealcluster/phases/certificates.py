@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import in_use, rotating
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest, digest_items
@@ -18,6 +19,7 @@ from sealcluster.core.facts import JournalEntry
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
 from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, RestartPods
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
 from sealcluster.core.view import ClusterView
@@ -40,10 +42,11 @@ from sealcluster.rules.certificates import (
 )
 from sealcluster.rules.disruption import backing_off, is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
+from sealcluster.rules.gate import Gate
 from sealcluster.rules.kubeadm_inputs import certificate_policy, with_present_names
 
 ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
-RENEW = ActionType("renew", "renew certificates", Stops.NOTHING)
+RENEW = ActionType("renew", "renew certificates", Stops.NOTHING, permit=UPKEEP.also_during(Activity.RESTORE))
 RESTART = ActionType("restart", "restart the controller manager and the scheduler", Stops.CONTROLLERS)
 RESTART_ALL = ActionType("restart", "restart the controller manager, the scheduler and the API server", Stops.API_SERVER)
 """The restart while the certificate authorities are replaced, and in an adopted cluster.
@@ -92,11 +95,10 @@ class Certificates(Phase):
 
     name = "certificates"
     title = "issuing certificates"
+    permit = UPKEEP
     installs = False
     milestone = True
     changes_nodes = True
-    during_restore = True
-    needs_referenced_configs = False
     parallel_jobs = frozenset({REQUESTS_JOB, INSTALL_JOB, CONTROLLERS_JOB, RESTART_CONTROLLERS_JOB, API_SERVER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -127,7 +129,7 @@ class Certificates(Phase):
             if has_old_authorities and not host.missing_certificates:
                 return None
             return self._next_renewal_step(view, host)
-        if view.state.restore.running or certificates_ready(view, host):
+        if certificates_ready(view, host):
             return None
         return self._issue(view, host)
 
@@ -145,8 +147,6 @@ class Certificates(Phase):
         """Plan new certificates for a joined host, then the restart of what does not load them by itself."""
         if certificates_to_renew(view, host):
             action = self._renew(view, host)
-        elif view.state.restore.running:  # a restore of etcd restarts the control plane anyway
-            return None
         elif pending_restart_digest(host):
             action = self._restart_controllers(view, host)
         elif api_server_restart_due(view, host):
@@ -266,7 +266,7 @@ def _validity(view: ClusterView, plan: PhasePlan) -> ConditionValue:
     if expiry < now:
         return ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"a certificate on {name} has expired{why}")
     for host in view.desired:
-        if kubelet_expired(view, host) and not host.maintenance:
+        if kubelet_expired(view, host) and not host.set_aside:
             message = f"the kubelet's certificate on {host.name} has expired"
             return ConditionValue.false(Reason.CERTIFICATE_EXPIRING, message)
     renewal_is_ahead = any(now < time < expiry for time in view.hosts[name].renewals.values())
@@ -312,7 +312,7 @@ def _can_take_a_turn(view: ClusterView, action: Action) -> bool:
     """Return whether this is a renewal or a restart that would start now if it were its host's turn."""
     if action.type is ISSUE or action.waiting_for:
         return False
-    if view.hosts[action.host].maintenance and not view.state.restore.running:
+    if Gate(view).conflicts(action.type.permit or Certificates.permit, action.host):
         return False
     return not backing_off(view, action)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -20,9 +21,8 @@ class CheckBmcs(Phase):
 
     name = CHECK_BMCS
     title = "checking BMCs"
+    permit = UPKEEP.also_during(*OUT_OF_SERVICE)
     installs = False
-    needs_referenced_configs = False
-    acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a check of each BMC that has had none lately."""

@@ -5,10 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Claim, Job
+from sealcluster.core.permits import HOST_WORK, OUT_OF_SERVICE
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -20,7 +22,8 @@ from sealcluster.rules.inventory import current_entry, new_entry, with_entry
 from sealcluster.rules.preflight.checks import excluded, preflight
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
-UPDATE = ActionType("update", "update its record", Stops.NOTHING)
+# A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
+UPDATE = ActionType("update", "update its record", Stops.NOTHING, permit=HOST_WORK.also_during(Activity.RESTORE, *OUT_OF_SERVICE))
 
 
 class ClaimHosts(Phase):
@@ -31,10 +34,8 @@ class ClaimHosts(Phase):
 
     name = "claim"
     title = "claiming hosts"
+    permit = HOST_WORK
     cancel_on_deletion = False
-    # A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
-    during_restore = True
-    acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the claim of each reachable host that has passed preflight, and the update of each outdated entry."""
@@ -53,13 +54,12 @@ class ClaimHosts(Phase):
                 if host.entry != current_entry(view, host):
                     actions.append(Action(self.name, UPDATE, host.name, why="how to reach or clean it has changed"))
                 continue
-            if host.name in refused or host.maintenance or view.state.restore.running:
+            if host.name in refused:
                 continue
             # A host that old records lack may be part of the cluster, and wait for its update.
             wait = firewall_wait if view.desired_images(host) else waits.CLUSTER_IMAGES
             actions.append(Action(self.name, CLAIM, host.name, why="it belongs to no cluster", waiting_for=wait))
-        set_aside = sum(1 for host in view.desired if host.maintenance and host.name in unclaimed)
-        return PhasePlan(tuple(actions), done=done, total=len(view.desired) - set_aside)
+        return PhasePlan(tuple(actions), done=done, total=len(view.desired))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Claim the host, or update its entry in the inventory."""

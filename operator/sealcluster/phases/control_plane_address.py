@@ -10,6 +10,7 @@ from __future__ import annotations
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.paths import ADDRESS_FILES
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -27,6 +28,7 @@ class ControlPlaneAddress(Phase):
 
     name = "control-plane-address"
     title = "giving the control plane its address"
+    permit = HOST_WORK
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -49,7 +51,7 @@ class ControlPlaneAddress(Phase):
     def _installations(self, view: ClusterView, hosts: list[HostView]) -> list[Action]:
         """Plan the installation on these hosts. The first one finds out whether another machine uses the address."""
         # A host in maintenance, or one whose installation has failed, must not hold up the others.
-        first = min(hosts, key=lambda host: (host.maintenance, self.key(host.name, INSTALL) in view.failures))
+        first = min(hosts, key=lambda host: (not self.permit.allows(host), self.key(host.name, INSTALL) in view.failures))
         why = "the service does not run there"
         actions = []
         for host in hosts:

@@ -19,6 +19,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import CommitRegistry, FetchParts, Job, PrepareRegistry, RunScript
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -56,6 +57,7 @@ class DistributeRegistry(Phase):
 
     name = "distribute-registry"
     title = "filling the registry"
+    permit = HOST_WORK
     milestone = True
     stall_reason = Reason.REGISTRY_FAILED
     background_jobs = frozenset({COPY_JOB})
@@ -334,7 +336,7 @@ def _plan_copies(view: ClusterView) -> Iterator[Action]:
 
 def _can_make_copy(view: ClusterView, host: HostView) -> bool:
     """Return True if the host answers, may be changed, and has known images."""
-    if host.facts is None or host.maintenance or host.foreign or _would_lack_images(view, host):
+    if host.facts is None or not HOST_WORK.allows(host) or host.foreign or _would_lack_images(view, host):
         return False
     return bool(view.desired_images(host))
 

@@ -20,6 +20,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -72,6 +73,7 @@ class DistributeRootfs(Phase):
 
     name = "distribute-rootfs"
     title = "distributing the root file system"
+    permit = HOST_WORK
     parallel_jobs = frozenset({OFFER_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:

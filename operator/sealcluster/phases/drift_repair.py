@@ -19,6 +19,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, KeepManifests, PutFiles, RepairKernel, RestoreImageFiles, RestoreManifests, StartUnits
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -52,9 +53,9 @@ class DriftRepair(Phase):
 
     name = "drift-repair"
     title = "repairing drift"
+    permit = UPKEEP
     futile_reason = Reason.DRIFT_FOUND
     futile_remedy = "a program on the host keeps undoing the repair, such as an agent for hardening or configuration: correct its rules"
-    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the repair of what is stopped, missing or changed on joined hosts that are not being updated."""

@@ -20,6 +20,7 @@ from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import StateConflict
 from sealcluster.core.host_view import HostView
@@ -35,6 +36,7 @@ from sealcluster.core.ops import (
     StopControlPlane,
 )
 from sealcluster.core.paths import ETCD_MANIFEST
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import with_refusal, with_served
@@ -55,7 +57,6 @@ from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
 from sealcluster.rules.etcd.restore import (
-    ETCD_RESTORE,
     PREPARE_JOB,
     RESTORE_JOB,
     RESUME_JOB,
@@ -84,7 +85,7 @@ from sealcluster.rules.etcd.restore_checks import (
     second_cluster_problems,
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
-from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.names import ETCD_RESTORE, PULL_IMAGES, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import at_rest, cannot_stay
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
 
@@ -102,7 +103,7 @@ ABORT = ActionType("abort", "abort the restore", Stops.NOTHING)
 RESUME = ActionType("resume", "start the control plane as it was", Stops.NOTHING)
 REFRESH = ActionType("refresh", "bring kubeadm's configuration up to date", Stops.NOTHING)
 DELETE_NODES = ActionType("delete-nodes", "delete the Nodes of hosts that have left", Stops.NOTHING)
-RESTART_PODS = ActionType("restart-host-pods", "restart the pods in the host's network", Stops.PODS)
+RESTART_PODS = ActionType("restart-host-pods", "restart the pods in the host's network", Stops.PODS, permit=UPKEEP)
 RECORD_ADDRESSES = ActionType("record-addresses", "record that the API has the hosts' present addresses", Stops.NOTHING)
 ENCRYPT = ActionType("encrypt", "encrypt all Secrets again", Stops.NOTHING)
 
@@ -128,14 +129,11 @@ class EtcdRestore(Phase):
 
     name = ETCD_RESTORE
     title = "restoring etcd"
+    permit = UPKEEP.also_during(Activity.RESTORE, Activity.REMOVAL, *OUT_OF_SERVICE)
     installs = False
     milestone = True
     stall_reason = Reason.RESTORE_FAILED
     changes_nodes = True
-    during_restore = True
-    needs_referenced_configs = False
-    acts_in_maintenance = True
-    acts_on_leaving_hosts = True
     exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURN_JOB, RESTORE_JOB, START_JOB, RESUME_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -145,7 +143,7 @@ class EtcdRestore(Phase):
         """
         if not view.initialized:
             return PhasePlan()
-        plan = _plan_running(view) if view.state.restore.running else _plan_idle(view)
+        plan = _plan_running(view) if view.restoring else _plan_idle(view)
         request = _open_request(view)
         if request is None:
             return replace(plan, problems=(*plan.problems, *_final_refusal(view)))
@@ -223,10 +221,10 @@ def _request_problem(view: ClusterView, why: str, remedy: str) -> Problem:
 
 def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
     """Return what the requested restore waits for, or None if it can begin now."""
-    if not view.state.restore.running and _images_are_being_pulled(view):
+    if not view.restoring and _images_are_being_pulled(view):
         return waits.CLUSTER_IMAGES  # they tell whether the control plane returns to an earlier version
     for host in view.control_plane:
-        if cannot_stay(view, host) and not host.maintenance:
+        if cannot_stay(view, host) and not host.set_aside:
             return waits.for_step(f"{host.name} to move to its new address", "move-hosts", host.name, "move")
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
         return waits.for_time("the data of the running restore to be in place")
@@ -293,7 +291,7 @@ def _address_updates(view: ClusterView) -> Iterator[Action]:
     if not hosts and Pending.ADDRESSES in view.state.restore.pending and view.cluster.reachable:
         yield _action(view, RECORD_ADDRESSES, why="etcd was restored")
     for host in hosts:
-        if host.facts is None or host.maintenance or not at_rest(view, host):
+        if host.facts is None or not at_rest(view, host):
             continue
         node = view.node(host)
         has_address = node is not None and node.addresses.issuperset(view.ips(host))

@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity, running_restore
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, TakeSnapshot
@@ -36,6 +37,7 @@ from sealcluster.rules.etcd.snapshots import (
     REQUESTED_JOB,
     SCHEDULED_JOB,
     SNAPSHOT_JOBS,
+    SNAPSHOTS,
     TAKE,
     TAKE_FIRST,
     has_failed_snapshot,
@@ -54,9 +56,11 @@ from sealcluster.rules.names import ETCD_SNAPSHOTS
 from sealcluster.rules.requests import requested
 
 TIMEOUT = 3600.0
-SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and copy the records", Stops.NOTHING)
-REMOVE_SAFEGUARDS = ActionType("remove-safeguards", "remove the timer for snapshots and the copy of the records", Stops.NOTHING)
-COPY_RECORDS = ActionType("copy-records", "copy the records", Stops.NOTHING)
+SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and copy the records", Stops.NOTHING, permit=SNAPSHOTS)
+REMOVE_SAFEGUARDS = ActionType(
+    "remove-safeguards", "remove the timer for snapshots and the copy of the records", Stops.NOTHING, permit=SNAPSHOTS
+)
+COPY_RECORDS = ActionType("copy-records", "copy the records", Stops.NOTHING, permit=SNAPSHOTS)
 QUEUE = "snapshots"
 
 
@@ -68,9 +72,8 @@ class EtcdSnapshots(Phase):
 
     name = ETCD_SNAPSHOTS
     title = "taking snapshots of etcd"
+    permit = SNAPSHOTS.not_during(Activity.MAINTENANCE)
     installs = False
-    needs_referenced_configs = False
-    needs_records = False
     parallel_jobs = SNAPSHOT_JOBS | {SAFEGUARDS_JOB}
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -199,9 +202,8 @@ def request_served(view: ClusterView) -> bool:
 
 def _needed_for_restore(view: ClusterView, host: HostView) -> tuple[int, ...]:
     """Return the numbers of the host's snapshots that the running restore and a requested one use."""
-    running = view.state.restore.request if view.state.restore.running else ""
     numbers = []
-    for request in (running, requested(view, RESTORE_ANNOTATION)):
+    for request in (running_restore(view.state), requested(view, RESTORE_ANNOTATION)):
         source_name, _ = parse_request(request)
         if source_name != host.name:
             continue

@@ -10,11 +10,13 @@ import math
 from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import EtcdDatabase, EtcdFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_QUOTA_JOB
 from sealcluster.core.ops import ClearSpaceAlarm, DefragmentEtcd, Job, RaiseEtcdQuota
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
@@ -25,7 +27,7 @@ from sealcluster.rules.etcd.quota import interrupted_raises, quota_with_room
 from sealcluster.rules.etcd.snapshots import STARTUP_DELAY
 from sealcluster.rules.rollout.approval import closed_window, missing_approval
 
-DEFRAGMENT = ActionType("defragment", "defragment etcd", Stops.ETCD)
+DEFRAGMENT = ActionType("defragment", "defragment etcd", Stops.ETCD, permit=UPKEEP)
 MAKE_ROOM = ActionType("make-room", "compact and defragment etcd", Stops.ETCD)
 RAISE_QUOTA = ActionType("raise-quota", "raise the quota of etcd to {subject} bytes", Stops.ETCD)
 CLEAR = ActionType("clear", "clear the alarm NOSPACE of etcd", Stops.NOTHING)
@@ -45,10 +47,8 @@ class EtcdSpace(Phase):
 
     name = "etcd-space"
     title = "making room in etcd"
+    permit = UPKEEP.also_during(Activity.REMOVAL, *OUT_OF_SERVICE)  # one full member stops the writes of all
     installs = False
-    needs_referenced_configs = False
-    acts_in_maintenance = True  # one full member stops the writes of all
-    acts_on_leaving_hosts = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step that makes room in etcd. While a member has corrupt data, only report that."""
@@ -104,7 +104,7 @@ class EtcdSpace(Phase):
         is_wasteful = unused >= max(database.size / 2, WORTHWHILE)
         if not is_urgent and not is_wasteful:
             return False
-        if host.maintenance or host.leaving or _seconds_since_defragmentation(view, host) < COOLDOWN:
+        if not UPKEEP.allows(host) or _seconds_since_defragmentation(view, host) < COOLDOWN:
             return False
         goes_unnoticed = etcd_state(view).redundant and closed_window(view, self.name) is None
         if not is_urgent and not goes_unnoticed:

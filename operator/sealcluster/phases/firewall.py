@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.ops import Job, OpenFirewall
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,9 +26,7 @@ class Firewall(Phase):
 
     name = FIREWALL
     title = "opening firewalls"
-    acts_in_maintenance = True  # such a host still is a member of etcd and of the pod network
-    during_restore = True
-    needs_referenced_configs = False
+    permit = UPKEEP.also_during(Activity.RESTORE, Activity.REMOVAL, *OUT_OF_SERVICE)  # such a host still is a member
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan new rules for each host whose firewall has outdated ones."""

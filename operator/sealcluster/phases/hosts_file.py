@@ -8,9 +8,11 @@ restart.
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Job, WriteHosts
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,6 +26,7 @@ class HostsFile(Phase):
 
     name = "hosts-file"
     title = "writing /etc/hosts"
+    permit = HOST_WORK.also_during(Activity.REMOVAL)  # it serves until its replacement has joined
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a new block for each claimed host whose entries differ.

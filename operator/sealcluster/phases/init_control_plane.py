@@ -13,11 +13,13 @@ from sealcluster.api import made_from
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
+from sealcluster.core.activities import Activity
 from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
+from sealcluster.core.permits import CLUSTER_WORK, Input
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -45,12 +47,11 @@ class InitControlPlane(Phase):
 
     name = "init-control-plane"
     title = "initialising the control plane"
-    needs_texts = frozenset({TextUse.API_SERVER, TextUse.REGISTRIES})
+    permit = CLUSTER_WORK.also_during(Activity.REMOVAL).needing(Input.API_SERVER_FILES, Input.REGISTRY_FILES)
     milestone = True
     host_state = HostState.JOINING
     stall_reason = Reason.CONTROL_PLANE_UNHEALTHY
     changes_nodes = True
-    acts_on_leaving_hosts = True
     exclusive_jobs = frozenset({INIT_JOB, RESET_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:

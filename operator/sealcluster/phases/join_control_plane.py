@@ -7,9 +7,11 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
+from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
+from sealcluster.core.permits import HOST_WORK, Input
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -34,7 +36,8 @@ from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS,
 from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
-JOIN = ActionType("join", "join the control plane", Stops.NOTHING, changes_members=True)
+_JOINING = HOST_WORK.also_during(Activity.REMOVAL).needing(Input.API_SERVER_FILES, Input.REGISTRY_FILES)
+JOIN = ActionType("join", "join the control plane", Stops.NOTHING, changes_members=True, permit=_JOINING.needing(Input.KUBEADM_CONFIG))
 DROP = ActionType("drop", "remove the stale etcd member of {subject}", Stops.MEMBER)
 WHY = "it is not part of the control plane"
 
@@ -44,12 +47,11 @@ class JoinControlPlane(Phase):
 
     name = JOIN_CONTROL_PLANE
     title = "joining the control plane"
-    needs_texts = frozenset({TextUse.API_SERVER, TextUse.REGISTRIES})
+    permit = _JOINING
     milestone = True
     host_state = HostState.JOINING
     stall_reason = Reason.CONTROL_PLANE_UNHEALTHY
     changes_nodes = True
-    acts_on_leaving_hosts = True
     exclusive_jobs = JOIN_JOBS
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -63,7 +65,7 @@ class JoinControlPlane(Phase):
             others = [host for host in claimed if host is not view.init_host]
             actions = tuple(Action(self.name, JOIN, host.name, why=WHY, waiting_for=init) for host in others)
             return PhasePlan(actions, done=done, total=total)
-        candidates = [host for host in claimed if not host.maintenance]
+        candidates = [host for host in claimed if self.permit.allows(host)]
         joining = [host.name for host in missing if self._is_joining(view, host)]
         actions = tuple(self._one_at_a_time(view, candidates, joining[0] if joining else None))
         problems = (self._problem(view, host) for host in candidates if host.name not in joining)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from sealcluster.api.status import HostState
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops, TextUse
+from sealcluster.core.permits import HOST_WORK, Input
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -19,7 +20,8 @@ from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.rollout.refusals import reason_to_await_kubelet_settings
 
-JOIN = ActionType("join", "join the cluster", Stops.NOTHING)
+_JOINING = HOST_WORK.needing(Input.REGISTRY_FILES)
+JOIN = ActionType("join", "join the cluster", Stops.NOTHING, permit=_JOINING.needing(Input.KUBEADM_CONFIG))
 
 
 class JoinWorkers(Phase):
@@ -27,7 +29,7 @@ class JoinWorkers(Phase):
 
     name = "join-workers"
     title = "joining workers"
-    needs_texts = frozenset({TextUse.REGISTRIES})
+    permit = _JOINING
     milestone = True
     host_state = HostState.JOINING
     changes_nodes = True

@@ -14,6 +14,7 @@ from sealcluster.core import paths
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
 from sealcluster.core.ops import Job, KeepParts, ReplaceDamaged
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -46,7 +47,7 @@ class KeepImages(Phase):
 
     name = KEEP_IMAGES
     title = "keeping a copy of the images"
-    needs_referenced_configs = False
+    permit = UPKEEP
     background_jobs = frozenset({KEEP_JOB, DISCARD_JOB, REPLACE_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -96,7 +97,7 @@ def _steps(view: ClusterView) -> Iterator[Action]:
     if unneeded_versions(view):
         yield Action(phase, FORGET, why="no snapshot leads back to them", housekeeping=True)
     for host in (*view.registry_hosts, *view.registry_copies):
-        if host.facts is None or host.maintenance or not _has_own_content(view, host):
+        if host.facts is None or not _has_own_content(view, host):
             continue
         if damage_on(view, host):
             why = "they differ from their digests"

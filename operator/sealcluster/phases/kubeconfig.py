@@ -5,6 +5,7 @@ It always points to the control plane's own address or to a healthy API server.
 
 from __future__ import annotations
 
+from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import is_due, wrong_clock
 from sealcluster.core.view import ClusterView
@@ -20,8 +21,8 @@ class Kubeconfig(Phase):
 
     name = "kubeconfig"
     title = "publishing the kubeconfig"
+    permit = CLUSTER_WORK.without(Input.HOST_FILES)
     installs = False
-    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a new kubeconfig if it is missing, its API server does not answer, or its certificate is due."""

@@ -14,10 +14,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import certificates, in_use, rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import ServingRequest
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.renewal import wrong_clock
 from sealcluster.core.view import ClusterView
@@ -27,7 +29,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.certificates import KUBELET_TRUST_JOB, kubelet_expired, kubelet_fell_back, successor_digest
 
 APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING)
-REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING)
+REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING, permit=UPKEEP.also_during(Activity.RESTORE))
 
 REPLACE_JOB = "kubelet-expired-certificates"
 KUBELET_RETRY_SECONDS = 60
@@ -37,14 +39,13 @@ KUBELET_RETRY_SECONDS = 60
 class KubeletCertificates(Phase):
     """The phase that approves and replaces the certificates of kubelets.
 
-    It acts during a restore of etcd too, because a kubelet without a valid certificate does not even start static pods.
+    It replaces them during a restore of etcd too, because a kubelet without a valid one does not even start static pods.
     """
 
     name = "kubelet-certificates"
     title = "approving kubelet certificates"
+    permit = UPKEEP
     changes_nodes = True
-    during_restore = True
-    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan replacements and approvals. A kubelet that restarts stops no pod, so hosts do not take turns."""
@@ -66,7 +67,7 @@ class KubeletCertificates(Phase):
         Requests for names or addresses of other machines are left to a person. In a cluster without hardened defaults,
         all requests are left alone: somebody else may approve them.
         """
-        if not view.state.hardened or view.state.restore.running:
+        if not view.state.hardened:
             return PhasePlan()
         hosts = {host.name: host for host in view.desired if host.entry is not None}
         actions = {}

@@ -15,6 +15,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import ConnectKubelet, Job, WriteBalancer
 from sealcluster.core.paths import MANIFESTS
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
@@ -44,6 +45,7 @@ class LoadBalancer(Phase):
 
     name = "load-balancer"
     title = "configuring the workers' load balancers"
+    permit = HOST_WORK
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -101,9 +103,9 @@ def _reachability(view: ClusterView, plan: PhasePlan) -> ConditionValue:
 
     Only its own worker can tell, so the answer is unknown while a worker is unreachable.
     """
-    in_service = [host for host in view.workers if not host.maintenance]
+    in_service = [host for host in view.workers if not host.set_aside]
     unreachable = [host.name for host in in_service if view.joined(host) and host.facts is None]
-    unchecked = len(unreachable) + sum(host.maintenance for host in view.workers)
+    unchecked = len(unreachable) + sum(host.set_aside for host in view.workers)
     others_answer = not plan.actions and plan.done + unchecked >= plan.total
     if not others_answer:
         return provisioning(plan, "the load balancer of a worker does not answer yet")

@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.api.status import HostState
+from sealcluster.core.activities import was_drained_for_maintenance
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import HOST_WORK, OUT_OF_SERVICE
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
@@ -30,10 +32,10 @@ class Maintenance(Phase):
 
     name = "maintenance"
     title = "setting hosts aside"
+    permit = HOST_WORK.also_during(*OUT_OF_SERVICE)
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True
-    acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a drain for each host in maintenance that is not drained yet."""
@@ -60,7 +62,7 @@ class Maintenance(Phase):
 
 def _is_drained(view: ClusterView, host: HostView) -> bool:
     """Return True if the host was drained for maintenance, and its Node can have taken no pods since."""
-    if host.entry is None or host.entry.drained != MAINTENANCE:
+    if not was_drained_for_maintenance(host):
         return False
     node = view.node(host)
     return node is None or node.unschedulable

@@ -15,10 +15,12 @@ from itertools import chain
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import HOST_PODS_JOB, MOVE_JOB
 from sealcluster.core.ops import EtcdMember, Job, MoveHost, RedirectPeers, RestartHostPods
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import StateRecord
@@ -28,12 +30,14 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import etcd_lock
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.health import NOSPACE, alarms
-from sealcluster.rules.etcd.restore import ETCD_RESTORE, members
+from sealcluster.rules.etcd.restore import members
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, ours
 from sealcluster.rules.names import MOVE_HOSTS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
 
+_MOVING = UPKEEP.also_during(Activity.RESTORE, Activity.REMOVAL)
+"""A restore waits for hosts that are cut off at their former address, and a member that leaves still votes."""
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
 REDIRECT = ActionType("redirect", "lead etcd to the new addresses of its members", Stops.NOTHING)
 UNDO_REDIRECT = ActionType("undo-redirect", "remove etcd's redirects", Stops.NOTHING)
@@ -57,20 +61,19 @@ class MoveHosts(Phase):
 
     name = MOVE_HOSTS
     title = "moving hosts to their new addresses"
+    permit = _MOVING
     installs = False
     milestone = True
     host_state = HostState.UPDATING
     stall_reason = Reason.NODES_NOT_READY
     changes_nodes = True
-    during_restore = True
-    needs_referenced_configs = False
     exclusive_jobs = frozenset({MOVE_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of each host that moves."""
         if not view.initialized:
             return PhasePlan()
-        hosts = [host for host in view.desired if not host.maintenance and not at_rest(view, host)]
+        hosts = [host for host in view.desired if _MOVING.allows(host) and not at_rest(view, host)]
         to_move = [host for host in hosts if must_move(view, host)]
         moved = [host for host in hosts if moved_from(host) and not must_move(view, host)]
         actions = (
@@ -131,8 +134,8 @@ def _plan_moves(view: ClusterView, to_move: list[HostView], moved: list[HostView
 
 def _wait_for_turn(view: ClusterView, ahead: list[str]) -> Wait | None:
     """Return what a host waits for that still works at its former address, or None. The hosts `ahead` move first."""
-    if view.state.restore.running:
-        return waits.for_step("the restore of etcd to end", ETCD_RESTORE)
+    if view.restoring:
+        return waits.RESTORE
     if alarms(view, NOSPACE):  # no member counts as healthy then, so the gate would not protect the quorum
         return waits.for_health("etcd to accept writes again")
     if ahead:
@@ -149,7 +152,7 @@ def _wait_for_prerequisites(view: ClusterView, host: HostView) -> Wait | None:
             return waits.firewall(other.name)
     if not host.is_control_plane:
         return None
-    unreachable = [member.name for member in members(view) if member.facts is None and not member.maintenance]
+    unreachable = [member.name for member in members(view) if member.facts is None and not member.set_aside]
     if unreachable and not etcd_state(view).healthy:
         return waits.answer(unreachable[0])
     if host.missing_certificates:
@@ -246,7 +249,7 @@ def _plan_redirects(view: ClusterView) -> Iterator[Action]:
     if not _redirects_apply(view, wanted):
         return
     for host in view.joined_control_plane:
-        can_act = ours(view, host) and not cut_off(view, host) and not host.maintenance
+        can_act = ours(view, host) and not cut_off(view, host) and _MOVING.allows(host)
         if not can_act:
             continue
         if not wanted and not _has_redirects(host):
@@ -312,7 +315,7 @@ def _plan_member_update(view: ClusterView, moved: list[HostView]) -> Iterator[Ac
     if any(action.type in (UPDATE_MEMBER, REDIRECT) for action in view.running.values()):
         return
     etcd = etcd_state(view)
-    healthy = [host for host in view.joined_control_plane if host.name in etcd.healthy and not host.maintenance]
+    healthy = [host for host in view.joined_control_plane if host.name in etcd.healthy and _MOVING.allows(host)]
     wait = _wait_for_other_etcd_work(view)
     if wait is None and not healthy:
         wait = waits.ETCD

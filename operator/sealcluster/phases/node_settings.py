@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from sealcluster.core.activities import Activity
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,7 +26,7 @@ class NodeSettings(Phase):
 
     name = "node-settings"
     title = "updating labels and taints"
-    needs_referenced_configs = False
+    permit = UPKEEP.also_during(Activity.OUTAGE)  # only the Node is changed
     installs = False
     changes_nodes = True
 

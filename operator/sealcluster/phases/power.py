@@ -6,11 +6,12 @@ The state record has the next step of each outage, so that another operator fini
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
 
 from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.status import HostState
+from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import OUT_OF_SERVICE, RECORDS, UPKEEP, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.power import PowerRequest
 from sealcluster.core.state import Cause, Outage, StateRecord, Step
@@ -44,13 +45,12 @@ class PowerControl(Phase):
 
     name = POWER
     title = "switching hosts"
+    permit = UPKEEP.also_during(
+        Activity.RESTORE, Activity.DELETION, Activity.REMOVAL, *OUT_OF_SERVICE
+    )  # restores and deletions need every host
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True
-    during_restore = True  # a restore needs every control-plane host, so one that is off must be switched on
-    during_deletion = True  # and so does a deletion, for every host
-    needs_referenced_configs = False
-    acts_in_maintenance = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of each outage, and the beginning of at most one more."""
@@ -61,11 +61,13 @@ class PowerControl(Phase):
             if (outage := view.state.outages.get(host.name)) is not None:
                 found.extend(self._next_step(view, host, outage))
         found.extend(self._request(view) if requested(view, POWER_ANNOTATION) else self._repairs(view))
-        actions = tuple(
-            replace(each, despite_hold=_passes_hold(view, each)) for each in found if isinstance(each, Action) and _is_possible(view, each)
-        )
+        actions = tuple(each for each in found if isinstance(each, Action) and _is_possible(view, each))
         problems = tuple(each for each in found if isinstance(each, Problem))
         return PhasePlan(actions, problems)
+
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Let the steps that need no records pass without them."""
+        return self.permit.without(*RECORDS) if _passes_hold(view, action) else self.permit
 
     def _action(self, kind: ActionType, host: HostView, why: str, wait: Wait | None = None, *, urgent: bool = False) -> Action:
         """Return an action in a queue of its own, because the host's other actions may hang on its dead connection."""
@@ -77,7 +79,7 @@ class PowerControl(Phase):
         """Yield the action that serves the annotation. A BMC that has only just been named is checked first."""
         is_failing = any(failure.problem.phase == CHECK_BMCS for failure in view.failures.values())
         is_unchecked = any(is_check_due(view, host) and current_record(view, host) is None for host in view.desired)
-        can_check = not (view.state.restore.running or view.deleting or view.hold)
+        can_check = not (view.restoring or view.deleting or view.hold)
         waits_for_check = is_unchecked and not is_failing and can_check
         wait = waits.for_time("the check of the BMCs") if waits_for_check else None
         yield Action(self.name, SERVE, why=f"the annotation {POWER_ANNOTATION} has a new value", waiting_for=wait)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -23,6 +24,7 @@ class Preflight(Phase):
 
     name = "preflight"
     title = "checking hosts"
+    permit = HOST_WORK
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Report the failed checks as problems, and plan actions for the hosts that will pass without a person."""

@@ -20,7 +20,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import for_time
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.prune_registry import circumstances, current_use, pruning_of, registries_to_check
+from sealcluster.rules.prune_registry import PRUNING, circumstances, current_use, pruning_of, registries_to_check
 
 PRUNE = ActionType("prune", "prune the registry", Stops.NOTHING)
 PRUNE_JOB = "registry-prune"
@@ -36,6 +36,7 @@ class PruneFormerImages(Phase):
 
     name = "prune-registry"
     title = "pruning the registry"
+    permit = PRUNING
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the change of one host, because its registry restarts. A host that has failed keeps no other one waiting."""

@@ -13,6 +13,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest_items
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, RefreshImages
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -36,6 +37,7 @@ class PullContainerImages(Phase):
 
     name = PULL_CONTAINER_IMAGES
     title = "pulling container images"
+    permit = HOST_WORK
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a pull for each bootstrapped host that has not joined, and for each host that is being updated."""
@@ -63,7 +65,7 @@ class PullContainerImages(Phase):
             if host.facts is None:
                 continue
             has_images = view.joined(host) or pulled(view, host)
-            if not has_images or host.maintenance or host.done(REFRESH_JOB, identity):
+            if not has_images or host.done(REFRESH_JOB, identity):
                 continue
             yield Action(
                 self.name,

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from sealcluster.core.activities import Activity
 from sealcluster.core.observed_cluster import ARCHITECTURES
+from sealcluster.core.permits import UPKEEP, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -16,10 +18,9 @@ class PullClusterImages(Phase):
 
     name = PULL_IMAGES
     title = "pulling images"
+    permit = UPKEEP.also_during(Activity.RESTORE).without(Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE)
     local = True
-    needs_referenced_configs = False
     milestone = True
-    during_restore = True
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:

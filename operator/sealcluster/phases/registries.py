@@ -10,7 +10,8 @@ from sealcluster.core.builtin import inputs_of
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File, Job, WriteRegistries
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops, TextUse
+from sealcluster.core.permits import HOST_WORK, Input
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.registries import FOLDER, Server, registry_files
@@ -30,12 +31,13 @@ class Registries(Phase):
 
     name = "registries"
     title = "configuring registries"
+    permit = HOST_WORK
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan to write the files on each host that has our container runtime and other files than the spec's."""
         if not view.images or not view.registry_password:
             return PhasePlan()
-        if any(problem.missing_text or problem.text_use is TextUse.REGISTRIES for problem in view.problems):
+        if any(problem.missing in (Input.HOST_FILES, Input.REGISTRY_FILES) for problem in view.problems):
             return PhasePlan()
         wanted = {file.path: hashlib.sha256(file.content).hexdigest() for file in _wanted_files(view)}
         actions = []

@@ -15,10 +15,12 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.ops import Job, LeaveControlPlane
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
@@ -91,10 +93,10 @@ class RemoveHosts(Phase):
 
     name = "remove-hosts"
     title = "removing hosts"
+    permit = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
     installs = False
     milestone = True
     changes_nodes = True
-    acts_on_leaving_hosts = True
     exclusive_jobs = frozenset({CLEAN_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:

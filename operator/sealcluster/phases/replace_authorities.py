@@ -16,10 +16,12 @@ from dataclasses import replace
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import certificates, in_use, rotating, without_former
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, TrustAuthorities
+from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import UNLESS_RUNNING, with_served
@@ -60,10 +62,9 @@ class ReplaceAuthorities(Phase):
 
     name = REPLACE_AUTHORITIES
     title = "replacing certificate authorities"
+    permit = CLUSTER_WORK.also_during(Activity.REMOVAL).without(Input.HOST_FILES)
     milestone = True
-    needs_every_host = True
     changes_nodes = True
-    needs_referenced_configs = False
     exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -124,7 +125,7 @@ class ReplaceAuthorities(Phase):
         for host in hosts:
             needs_a_slot = self.key(host.name, RENEW) not in view.running_keys
             waiting_for = None
-            if host.maintenance:
+            if host.set_aside:
                 waiting_for = waits.maintenance(host.name)
             elif host.facts is None:
                 waiting_for = waits.ITS_ANSWER
@@ -226,7 +227,7 @@ def _unrenewed_control_plane_host(view: ClusterView) -> str | None:
 def _first_unready_node(view: ClusterView) -> str | None:
     """Return the name of the first joined host outside maintenance whose Node is not Ready, or None."""
     for host in view.desired:
-        if not view.joined(host) or host.maintenance:
+        if not view.joined(host) or host.set_aside:
             continue
         node = view.node(host)
         if node is None or not node.ready:
@@ -239,7 +240,7 @@ def _change_waits_for(view: ClusterView, host: HostView) -> Wait | None:
 
     It does not wait for certificates that are only due. They are renewed afterwards.
     """
-    if host.maintenance:
+    if host.set_aside:
         return waits.maintenance(host.name)
     for other in view.desired:
         if kubelet_fell_back(view, other) and not view.failing(other):

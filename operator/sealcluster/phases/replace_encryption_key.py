@@ -13,6 +13,7 @@ from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
+from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_served
 from sealcluster.core.state import EncryptionRecord
@@ -45,8 +46,8 @@ class ReplaceEncryptionKey(Phase):
 
     name = "replace-encryption-key"
     title = "replacing the key that encrypts Secrets"
+    permit = CLUSTER_WORK
     milestone = True
-    needs_every_host = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of a requested or running replacement, or refuse it."""

@@ -21,6 +21,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import IMAGES, worded
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
+from sealcluster.core.activities import Activity, was_drained_for_maintenance
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
@@ -34,8 +35,8 @@ from sealcluster.core.journal_steps import (
 )
 from sealcluster.core.ops import Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
 from sealcluster.core.paths import MANIFESTS
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops, TextUse
-from sealcluster.core.state import MAINTENANCE
+from sealcluster.core.permits import HOST_WORK, Input, Permit
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -88,19 +89,22 @@ from sealcluster.rules.rollout.refusals import has_refused
 from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, UpdateQueue, reason_not_to_update, reason_to_await_registry, update_order
 from sealcluster.rules.running_spec import needs_running_spec
 
-CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING)
+_UPDATING = HOST_WORK.needing(Input.API_SERVER_FILES, Input.REGISTRY_FILES, Input.TASK_SCRIPT, Input.ALL_IMAGES)
+_WITH_KUBEADM = _UPDATING.needing(Input.KUBEADM_CONFIG)
+_ON_ANY_MEMBER = _UPDATING.also_during(Activity.REMOVAL)
+CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
 UNDRAINED = ActionType("drain", "begin the update without a drain: its pods stay and may restart", Stops.PODS)
-UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD)
-UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD)
+UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD, permit=_WITH_KUBEADM)
+UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD, permit=_WITH_KUBEADM)
 PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD)
 RECONNECT = ActionType("reconnect", "detach kubelet and kube-proxy from a single API server", Stops.NOTHING)
-CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD)
+CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD, permit=_WITH_KUBEADM)
 RUN = ActionType("run", "run the {subject} script", Stops.ETCD)
 TASK = ActionType("task", "run the operating system's task", Stops.ETCD)
 REBOOT = ActionType("reboot", "reboot", Stops.ETCD)
-UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING)
-RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING)
+UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING, permit=HOST_WORK)
+RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 
 BEGUN = "its update has begun"
 RESTART_PROXY_JOB = "restart-kube-proxy"
@@ -123,7 +127,7 @@ class Rollout(Phase):
 
     name = "rollout"
     title = "updating hosts"
-    needs_texts = frozenset(TextUse)
+    permit = _UPDATING
     installs = False  # without images and new settings, it only takes hosts back from maintenance
     milestone = True
     host_state = HostState.UPDATING
@@ -170,15 +174,10 @@ class Rollout(Phase):
             seconds_left=progress.seconds_left if is_under_way else 0.0,
         )
 
-    def texts_for(self, view: ClusterView, action: Action) -> frozenset[TextUse]:
-        """Return the texts that the action needs. An update that has begun ends without the task, which runs when its text is back."""
-        if action.type is UNCORDON:
-            return frozenset()
-        return self.needs_texts - {TextUse.TASK} if _ends_an_update(view, action) else self.needs_texts
-
-    def needs_all_images(self, view: ClusterView, action: Action) -> bool:
-        """Return False for the steps that bring a drained host back: its images were chosen when its update began."""
-        return action.type is not UNCORDON and not _ends_an_update(view, action)
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Let an update that has begun end: its images were chosen then, and the task runs when its script is back."""
+        permit = super().permit_of(view, action)
+        return permit.without(Input.TASK_SCRIPT, Input.ALL_IMAGES) if _ends_an_update(view, action) else permit
 
     def _record_action(self, view: ClusterView) -> Action:
         """Return the action that records what the hosts run, after it has restarted kube-proxy if that is due."""
@@ -402,7 +401,7 @@ class Rollout(Phase):
 
     def _uncordon_action(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that ends the update or the maintenance of a host."""
-        was_in_maintenance = host.entry is not None and host.entry.drained == MAINTENANCE
+        was_in_maintenance = was_drained_for_maintenance(host)
         why = "its maintenance has ended" if was_in_maintenance else "its update has ended"
         waiting_for = _reason_not_to_uncordon(view, host)
         return Action(self.name, UNCORDON, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
@@ -540,13 +539,13 @@ def _job_of(view: ClusterView, host: HostView, action: Action) -> Job | None:
 def _reachable_hosts(view: ClusterView) -> list[HostView]:
     """Return the joined hosts that answer and are not in maintenance."""
     joined = (host for host in view.desired if view.joined(host))
-    return [host for host in joined if host.facts is not None and not host.maintenance]
+    return [host for host in joined if host.facts is not None and not host.set_aside]
 
 
 def _unreachable_in_update(view: ClusterView) -> list[str]:
     """Return the hosts that were drained for their update and do not answer, for example because they reboot."""
     drained = (host for host in view.desired if host.entry is not None and host.entry.drained_for_update)
-    return [host.name for host in drained if host.facts is None and not host.maintenance]
+    return [host.name for host in drained if host.facts is None and not host.set_aside]
 
 
 def _reason_for_update(view: ClusterView, host: HostView) -> str:

@@ -7,6 +7,7 @@ as it is, and one pod is evicted.
 
 from __future__ import annotations
 
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
@@ -29,8 +30,8 @@ class SpreadDns(Phase):
 
     name = "spread-dns"
     title = "spreading CoreDNS"
+    permit = UPKEEP
     changes_nodes = True
-    needs_referenced_configs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan one move if all pods share a Node and another Node could take one."""
@@ -62,7 +63,7 @@ def _other_nodes(view: ClusterView, crowded: str) -> tuple[list[str], list[str]]
     usable, soon_usable = [], []
     for host in view.desired:
         node = view.node(host)
-        if host.name == crowded or host.maintenance or node is None:
+        if host.name == crowded or host.set_aside or node is None:
             continue
         if not node.ready or node.unschedulable:
             continue

@@ -5,7 +5,9 @@ Every host that was ever claimed is cleaned, verified and unclaimed. Workers are
 
 from __future__ import annotations
 
+from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import CLUSTER_WORK, OUT_OF_SERVICE
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -27,6 +29,7 @@ class Teardown(Phase):
 
     name = "teardown"
     title = "cleaning hosts"
+    permit = CLUSTER_WORK.also_during(Activity.DELETION, Activity.RESTORE, Activity.REMOVAL, *OUT_OF_SERVICE)
     cancel_on_deletion = False
     exclusive_jobs = frozenset({CLEAN_JOB})
 
@@ -52,7 +55,7 @@ class Teardown(Phase):
         if view.spec.adopt and not view.adopted:
             return (reset_refused_problem(self.name),)
         if view.adopted:
-            return (undo_refused_problem(self.name),) if view.state.restore.running else ()
+            return (undo_refused_problem(self.name),) if view.restoring else ()
         # Volumes that cleaning would delete hold up all hosts, because people need the cluster to get at them.
         problems = (data_in_the_way(view, host, self.name) for host in view.hosts.values() if ours(view, host))
         return tuple(problem for problem in problems if problem is not None)

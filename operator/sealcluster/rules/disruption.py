@@ -1,4 +1,4 @@
-"""Decide whether an action may stop its host now. Every disruption passes through this one gate.
+"""Decide whether an action may stop its host now. Every disruption passes these checks, after `rules.gate`.
 
 Each `ActionType` declares what it stops, and the planner passes every plan through `admit`. Phases that choose which
 host goes first ask `reason_not_to_disrupt` beforehand, so that the turn never goes to a host that the gate holds back.
@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.core.activities import Activity, was_drained_for_maintenance
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import (
     DEFRAGMENT_JOB,
@@ -24,7 +25,6 @@ from sealcluster.core.journal_steps import (
 )
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
-from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -79,11 +79,8 @@ def first_obstacle(checks: Iterable[Callable[[T], Wait | None]], subject: T) -> 
     return None
 
 
-def admit(view: ClusterView, plans: Mapping[str, PhasePlan], acts: Callable[[str], bool]) -> dict[str, PhasePlan]:
-    """Return the plans with a wait on every action that may not stop its host now. Earlier phases go first.
-
-    `acts` tells by the name of a phase whether its actions can start at all. Those that cannot take nobody's turn.
-    """
+def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
+    """Return the plans with a wait on every action that may not stop its host now. Earlier phases go first."""
     starting: list[Action] = []
     through_gates: list[Action] = []
     admitted = dict(plans)
@@ -96,9 +93,9 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan], acts: Callable[[str
             if action.gated and _is_about_to_start(view, action):
                 if wait := reason_to_await_gates(view, action, through_gates):
                     action = replace(action, waiting_for=wait)
-                elif acts(name):
+                else:
                     through_gates.append(action)
-            if _takes_the_turn(view, action) and acts(name) and _can_run(view, action):
+            if _takes_the_turn(view, action) and _can_run(view, action):
                 starting.append(action)
             actions.append(action)
         admitted[name] = replace(plan, actions=tuple(actions))
@@ -222,7 +219,7 @@ def _quorum_stays(request: _Request) -> Wait | None:
     if not down or remaining >= etcd.quorum:
         return None
     awaited = down[0]
-    if awaited in view.hosts and view.hosts[awaited].maintenance:
+    if awaited in view.hosts and view.hosts[awaited].set_aside:
         return waits.maintenance(awaited)
     return waits.etcd_member(awaited)
 
@@ -241,7 +238,7 @@ def _quorum_outlasts_maintenance(request: _Request) -> Wait | None:
     view = request.view
     etcd = etcd_state(view)
     other_voters = [member.name for member in etcd.voters if member.name != request.host.name]
-    remaining = [name for name in other_voters if name in etcd.healthy and not view.hosts[name].maintenance]
+    remaining = [name for name in other_voters if name in etcd.healthy and not view.hosts[name].set_aside]
     if len(remaining) >= etcd.quorum:
         return None
     shortage = f"{len(remaining)} of {len(etcd.voters)} would be left, {etcd.quorum} are needed"
@@ -324,7 +321,7 @@ def is_stopping(view: ClusterView, host: HostView) -> bool:
     """Return whether a job of ours stops the host's control plane, or has ended and left the host to reboot."""
     if running_job(host, *_STOPPING_JOBS):
         return True
-    if host.outage is not None and host.outage.may_be_off and host.facts is not None:
+    if Activity.OUTAGE in host.activities and host.facts is not None:
         return True  # these facts may be older than the cut of its power
     if host.leaving or host.entry is None or not host.entry.drained_for_update:
         return False
@@ -333,13 +330,9 @@ def is_stopping(view: ClusterView, host: HostView) -> bool:
 
 def _serves(view: ClusterView, host: HostView) -> bool:
     """Return whether the host's API server answers, and nobody was told that they may switch the host off."""
-    if host.maintenance and _was_drained_for_maintenance(host):
+    if host.set_aside and was_drained_for_maintenance(host):
         return False
     return host.name in view.cluster.ready_control_plane
-
-
-def _was_drained_for_maintenance(host: HostView) -> bool:
-    return host.entry is not None and host.entry.drained == MAINTENANCE
 
 
 def _next_to_join(view: ClusterView) -> HostView | None:
@@ -348,7 +341,7 @@ def _next_to_join(view: ClusterView) -> HostView | None:
     A host that answers but keeps failing does not count, because an update may be what repairs its join.
     """
     for host in view.control_plane:
-        if host.maintenance or view.joined(host):
+        if host.set_aside or view.joined(host):
             continue
         if host.error is not None or not view.failing(host):
             return host
@@ -395,7 +388,7 @@ def max_unavailable(view: ClusterView) -> int:
 
 def names_in_maintenance(view: ClusterView) -> tuple[str, ...]:
     """Return the names of the joined hosts in maintenance. They count as drained, also while their drain waits."""
-    return tuple(h.name for h in view.desired if h.maintenance and view.joined(h))
+    return tuple(h.name for h in view.desired if h.set_aside and view.joined(h))
 
 
 def cordoned(view: ClusterView, host: HostView) -> bool:
@@ -420,7 +413,7 @@ def _waits_for_others(view: ClusterView, host: HostView) -> bool:
     """Return whether a cordoned host needs nothing but the progress of others, so that they must not wait for it."""
     if not host.leaving:
         # It is back from maintenance, and other hosts are updated first.
-        return _was_drained_for_maintenance(host) and not host.maintenance
+        return was_drained_for_maintenance(host) and not host.set_aside
     if host.facts is None or host.name in view.drained:
         return True  # it is lost, or only has to be cleaned
     removal_has_begun = host.entry is not None and host.entry.leaving
@@ -438,7 +431,7 @@ def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, No
     if busy_others < max_unavailable(view):
         return None
     other = next(view.hosts[name] for name in busy if name != host.name)
-    if other.maintenance:
+    if other.set_aside:
         wait = waits.maintenance(other.name)
     elif other.leaving:
         wait = waits.removal(other.name)

@@ -24,6 +24,6 @@ def _has_current_records(view: ClusterView, host: HostView) -> bool:
     The deliveries can change while the content stays the same, as when an entry of `spec.images` is renamed.
     A host in maintenance then still serves everything, and gets its records afterwards.
     """
-    if host.facts is None or not host.facts.deliveries or host.maintenance:
+    if host.facts is None or not host.facts.deliveries or host.set_aside:
         return True
     return view.deliveries.keys() <= {delivery.id for delivery in host.facts.deliveries if delivery.unneeded_since is None}

@@ -10,6 +10,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_rootfs import rootfs_ready
@@ -55,7 +56,7 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
     for host in view.desired:
         if host.facts is None or not view.joined(host):
             continue
-        if host.name in view.updates.updating or host.maintenance:
+        if host.name in view.updates.updating or not UPKEEP.allows(host):
             continue
         found += _drift_of_host(view, host)
     if view.adopted:  # nothing is repaired there
@@ -123,7 +124,7 @@ def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
-    if view.state.restore.running or must_resume(view, host):
+    if view.restoring or must_resume(view, host):
         return ()
     return tuple(name for name in CONTROL_PLANE_MANIFESTS if name not in host.facts.manifests)
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import was_drained_for_maintenance
 from sealcluster.core.gates import GateWait
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, PhasePlan
-from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Awaited, Kind, Wait
 from sealcluster.rules import waits
@@ -48,7 +48,7 @@ def _wait_for_host(host: HostView) -> Wait:
     """Return the wait for the end of the host's removal, drain for maintenance, or update."""
     if host.leaving:
         return waits.removal(host.name)
-    if host.maintenance:
+    if host.set_aside:
         return waits.for_step(f"{host.name} to be drained", "maintenance", host.name)
     return waits.update(host.name)
 
@@ -97,6 +97,6 @@ def _is_in_progress(view: ClusterView, host: HostView) -> bool:
             return False
         is_drained = host.name in view.drained and view.node(host) is not None
         return is_drained or _has_passed_gates(view, host)
-    if host.maintenance:
-        return host.entry.drained != MAINTENANCE and _has_passed_gates(view, host)
+    if host.set_aside:
+        return not was_drained_for_maintenance(host) and _has_passed_gates(view, host)
     return bool(host.entry.drained) or host.name in view.updates.updating or _has_passed_gates(view, host)

@@ -198,7 +198,7 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
     if newest.manager != ours.manager:
         found.append(f"another manager ({newest.manager})")
     theirs = {name: value for name, value in newest.parts if name not in (_PROGRESS, _POWER)}
-    if view.state.rebuild and theirs.get(HOSTS) == dict(ours.parts).get(HOSTS):
+    if view.rebuilding and theirs.get(HOSTS) == dict(ours.parts).get(HOSTS):
         theirs.pop(HOSTS, None)  # the spec has new machines in the place of the lost ones
     for name, value in theirs.items():
         if name in parts and parts[name] != value:

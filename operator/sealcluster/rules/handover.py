@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity, cluster_activities
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.identity import AGENT, IDENTITY
 from sealcluster.core.objects import short_list
@@ -20,9 +21,8 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind
 from sealcluster.rules.add_ons.state import Need, current_facts, judge_add_on
-from sealcluster.rules.etcd.restore import ETCD_RESTORE
 from sealcluster.rules.generations import witnesses
-from sealcluster.rules.names import MOVE_HOSTS
+from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS
 from sealcluster.rules.newer_side import Comparison
 from sealcluster.rules.self_management import is_newer, operator_entry, operator_values, value_at
 
@@ -42,7 +42,7 @@ def obstacle(view: ClusterView, plans: Mapping[str, PhasePlan], *, is_new: bool)
         return "no API server answers"
     if view.hold is not None or view.state.from_backup:
         return "the hosts have not confirmed these records"
-    if view.state.restore.running or _is_unfinished(plans.get(ETCD_RESTORE)):
+    if view.restoring or _is_unfinished(plans.get(ETCD_RESTORE)):
         return "only the command line can finish its restore"
     if _is_unfinished(plans.get(MOVE_HOSTS)):
         return "only the command line can finish moving its hosts"
@@ -137,7 +137,7 @@ def refuse_pivot(cluster: SealCluster, state: StateRecord | None, manifest: str,
             "no host was changed yet, so there is nothing to hand over",
             f"apply its manifest to the management cluster: {manifest}",
         )
-    elif state.rebuild:
+    elif Activity.REBUILD in cluster_activities(state):
         why, remedy = "its control plane is not built again yet", f"finish that: sealcluster retry {cluster.name}"
     elif cluster.deleting:
         why, remedy = "it is being deleted", f"finish the deletion: sealcluster delete {cluster.name} --reset"

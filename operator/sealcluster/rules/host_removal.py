@@ -6,9 +6,11 @@ from collections.abc import Mapping
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import is_served, unused_value, with_served
@@ -16,7 +18,9 @@ from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import loss_command, removal_commands
 
-REMOVE_MEMBER = ActionType("remove-member", "remove the etcd member of {subject}", Stops.MEMBER)
+REMOVE_MEMBER = ActionType(
+    "remove-member", "remove the etcd member of {subject}", Stops.MEMBER, permit=CLUSTER_WORK.also_during(Activity.REMOVAL)
+)
 
 CLEAN_JOB = "clean"
 ETCD_JOB = "etcd-member"

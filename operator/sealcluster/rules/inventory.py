@@ -21,7 +21,7 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
 def current_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     """Return the host's entry, updated from the present spec. Its machine ID and host key stay."""
     assert host.entry is not None
-    follows_spec = view.images_for(host) and not host.maintenance and not view.state.restore.running
+    follows_spec = view.images_for(host) and not host.set_aside and not view.restoring
     if follows_spec:
         return _by_spec(view, host, host.entry)
     return _with_access(view, host, host.entry)  # it is cleaned by the images that it still runs

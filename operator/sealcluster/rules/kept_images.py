@@ -9,6 +9,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.kept_images import DamagedCopy
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.state import ImageRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.distribute_rootfs import parts_of
@@ -74,7 +75,7 @@ def has_complete_copy(view: ClusterView, host: HostView) -> bool:
 
 def is_getting_copy(view: ClusterView, host: HostView) -> bool:
     """Return True while a host that is to keep the images lacks some, unless that keeps failing."""
-    can_get_it = bool(view.images) and host.facts is not None and not host.maintenance
+    can_get_it = bool(view.images) and host.facts is not None and UPKEEP.allows(host)
     if not keeps_images(view, host) or not can_get_it or has_complete_copy(view, host):
         return False
     problems = (failure.problem for failure in view.failures.values())
@@ -110,7 +111,7 @@ def unneeded_versions(view: ClusterView) -> set[str]:
     """Return the former Kubernetes versions on record that no host runs, and to which no snapshot leads back."""
     former = set(view.state.former_rootfs)
     hosts = [host for host in view.hosts.values() if host.was_control_plane]
-    is_changing = bool(view.state.ran.spec) or view.state.restore.running or not view.images
+    is_changing = bool(view.state.ran.spec) or view.restoring or not view.images
     is_observed = view.cluster.reachable and all(host.facts is not None for host in hosts)
     if not former or is_changing or not is_observed:
         return set()

@@ -52,7 +52,7 @@ def volume_warnings(view: ClusterView) -> Iterator[str]:
     for host in hosts_with_volumes:
         if host.leaving:
             continue
-        gets_drained = host.maintenance or not keeps_its_pods(view, host)
+        gets_drained = host.set_aside or not keeps_its_pods(view, host)
         if gets_drained:
             sentence = f"these pods are away while {host.name} is drained, because their volumes are only there"
             yield from _listed(sentence, _pinned_pods(view, host))

@@ -10,7 +10,8 @@ from sealcluster.api.registries import Place
 from sealcluster.core.errors import SealError
 from sealcluster.core.image_records import is_known_application
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.plan import Problem, TextUse
+from sealcluster.core.permits import Input
+from sealcluster.core.plan import Problem
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 
@@ -24,7 +25,7 @@ def text_problems(
     problems: list[Problem] = []
     for place, error in errors:
         problem = Problem(error.reason, error.message, remedy=error.remedy, cluster=True)
-        problems += _by_use(spec, applications, place, problem) if state.inventory else [replace(problem, missing_text=True)]
+        problems += _by_use(spec, applications, place, problem) if state.inventory else [replace(problem, missing=Input.HOST_FILES)]
     return tuple(dict.fromkeys(problems))
 
 
@@ -38,13 +39,13 @@ def _by_use(spec: SealClusterSpec, applications: set[str], place: Place, problem
         if config.match is not None and config.match in applications:
             yield replace(problem, cluster=False, subject=config.match)
         else:
-            yield replace(problem, missing_text=True)
+            yield replace(problem, missing=Input.HOST_FILES)
     uses = {
-        TextUse.API_SERVER: spec.api_server_places().values(),
-        TextUse.REGISTRIES: spec.registry_places(),
-        TextUse.TASK: spec.task_places(),
+        Input.API_SERVER_FILES: spec.api_server_places().values(),
+        Input.REGISTRY_FILES: spec.registry_places(),
+        Input.TASK_SCRIPT: spec.task_places(),
     }
-    yield from (replace(problem, text_use=use) for use, places in uses.items() if place in places)
+    yield from (replace(problem, missing=use) for use, places in uses.items() if place in places)
 
 
 def is_held(view: ClusterView, name: str) -> bool:

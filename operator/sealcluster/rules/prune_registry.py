@@ -10,18 +10,23 @@ from dataclasses import dataclass
 from itertools import chain
 
 from sealcluster.api import AddOnState
+from sealcluster.core.activities import Activity
 from sealcluster.core.deliveries import Delivery, ImageUse, Moment, images_named_by, short_name
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import MAX_SKEW, is_add_on
+from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.commands import digests_of_all_architectures
 from sealcluster.rules.add_ons.state import Need, current_facts, is_left_alone, judge_add_on
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.etcd.snapshots import was_upgraded_recently
 from sealcluster.rules.names import BACKUPS
+
+PRUNING = HOST_WORK.not_during(Activity.AFTER_RESTORE, Activity.REBUILD)
+"""What a snapshot brings back may use the images."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +44,7 @@ def registries_to_check(view: ClusterView) -> list[HostView]:
     hosts = [host for host in (*view.registry_hosts, *view.registry_copies) if _former_deliveries(view, host)]
     if not hosts or not _is_settled(view):
         return []
-    return [host for host in hosts if tree_ready(view, host) and not host.maintenance]
+    return [host for host in hosts if tree_ready(view, host) and PRUNING.allows(host)]
 
 
 def circumstances(view: ClusterView) -> str:
@@ -91,9 +96,8 @@ def _is_settled(view: ClusterView) -> bool:
     """Return True if the records and the spec's images are known, every host is seen to run them, and nothing changes."""
     state = view.state
     is_in_doubt = view.hold is not None or state.from_backup or view.problems or view.refused
-    is_restoring = state.restore.running or state.restore.pending or state.rebuild
     is_changing = state.ran.spec or view.leaving or not all(action.housekeeping for action in view.running.values())
-    if is_in_doubt or is_restoring or is_changing:
+    if is_in_doubt or is_changing or not view.activities <= PRUNING.during:
         return False
     if not view.healthy or not _knows_all_images(view):
         return False

@@ -13,6 +13,7 @@ from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, Host, RemovalApproval, R
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.api.removals import departures, is_large_removal, removal_approval, strictest
+from sealcluster.core.activities import has_existed
 from sealcluster.core.digest import digest
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import unused_value, with_served
@@ -39,7 +40,7 @@ def unapproved_removal(
     hosts may have lost the field as well. An acknowledged loss counts only for the hosts that are seen to be
     `out_of_reach`, because the annotation may stem from an outage that is long over.
     """
-    if not state.init.initialized and not state.rebuild:
+    if not has_existed(state):
         return None
     if _keeps_every_host(state, spec):  # the usual case, in which the accepted spec need not be parsed
         return None

@@ -16,6 +16,7 @@ from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import has_existed
 from sealcluster.core.images import version_numbers
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.state import RanRecord, StateRecord
@@ -43,7 +44,7 @@ def with_running_spec_saved(state: StateRecord, spec: Mapping[str, Any]) -> Stat
 
     The record keeps the running spec until the control plane is updated.
     """
-    if not state.init.initialized and not state.rebuild:
+    if not has_existed(state):
         return state
     running = {name: state.accepted[name] for name in _ROLLED_OUT if name in state.accepted}
     if all(spec.get(name) == value for name, value in running.items()):
@@ -121,7 +122,7 @@ def needs_running_spec(view: ClusterView) -> bool:
         return False
     if view.rootfs is None or view.version == ran.version:
         return False
-    if state.rebuild:
+    if view.rebuilding:
         return ran.version == state.version
     if view.cluster.kubeadm_version != ran.version or view.deleting:
         return False
@@ -142,7 +143,7 @@ def with_running_spec_in_force(state: StateRecord) -> StateRecord:
 def hold_for_wrong_version(view: ClusterView) -> Hold | None:
     """Return the hold of a rebuild whose images are of another minor version than its snapshot, or None."""
     snapshot_version = view.state.version
-    if not view.state.rebuild or not version_numbers(snapshot_version):
+    if not view.rebuilding or not version_numbers(snapshot_version):
         return None
     if view.deleting or view.rootfs is None:
         return None

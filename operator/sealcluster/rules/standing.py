@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 
 from sealcluster.api import AddOnState, ClusterImage, ConditionStatus, ConditionType, SealClusterSpec, SealClusterStatus
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import running_restore
 from sealcluster.core.images import version_numbers
 from sealcluster.core.state import ImageRecord, StateRecord
 from sealcluster.rules.releases import Item, floor, listed, root_entry, version_in
@@ -65,7 +66,7 @@ def _work_on_hosts(spec: SealClusterSpec, state: StateRecord, status: SealCluste
     """Return what has begun on the hosts and has not ended; empty if nothing has."""
     if not state.init.initialized:
         return "the cluster is still being created"
-    if state.restore.running:
+    if running_restore(state):
         return "etcd is being restored"
     if any(condition.reason == Reason.AWAITING_RESTORE for condition in status.conditions):
         return "a rollback awaits its restore of etcd"

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from sealcluster.core.host_view import HostView
 from sealcluster.core.waits import OWN_HOST, Wait, for_connection, for_health, for_person, for_step, for_time
-from sealcluster.rules.names import JOIN_CONTROL_PLANE, PULL_CONTAINER_IMAGES, PULL_IMAGES, REPLACE_AUTHORITIES
+from sealcluster.rules.names import ETCD_RESTORE, JOIN_CONTROL_PLANE, PULL_CONTAINER_IMAGES, PULL_IMAGES, REPLACE_AUTHORITIES
 
 __all__ = ["OWN_HOST", "for_connection", "for_health", "for_person", "for_step", "for_time"]
 
 CLUSTER_IMAGES = for_step("the cluster images", PULL_IMAGES)
 AUTHORITIES = for_step("the certificate authorities", "certificate-authorities")
 ETCD = for_health("etcd to answer")
+RESTORE = for_step("the restore of etcd to end", ETCD_RESTORE)
 ITS_ANSWER = for_connection("it to answer", OWN_HOST)
 ITS_API_SERVER = for_health("its API server", OWN_HOST)
 ITS_API_SERVER_TO_ANSWER = for_health("its API server to answer", OWN_HOST)

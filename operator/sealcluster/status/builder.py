@@ -184,7 +184,7 @@ def _host(report: Report, host: HostView, problem: Problem | None, action: Actio
 def _host_state(report: Report, host: HostView, problem: Problem | None, phase: Phase | None) -> HostState:
     view = report.view
     node = view.node(host)
-    if host.maintenance and problem is None and not view.deleting:
+    if host.set_aside and problem is None and not view.deleting:
         return HostState.MAINTENANCE
     if host.error is not None and not host.error.terminal and not host.booting:
         return HostState.UNREACHABLE

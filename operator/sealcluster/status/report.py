@@ -17,6 +17,7 @@ from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.host_view import HostView
 from sealcluster.core.masking import SecretMask
+from sealcluster.core.permits import Input
 from sealcluster.core.plan import CONNECT, Action, PhasePlan, Problem
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
@@ -214,7 +215,7 @@ def superseded(report: Report, message: str) -> Report:
 
 def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Problem, ...]:
     """Every problem once: unreachable hosts, problems that phases found, and failed actions."""
-    unreachable = (h for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.maintenance or h.booting)))
+    unreachable = (h for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.set_aside or h.booting)))
     found = [explained_error(view, host) for host in unreachable]
     found += [view.hold.problem] if view.hold is not None and view.hold.problem is not None else []
     found += view.problems
@@ -268,7 +269,7 @@ def _working(
 
 def _holds_only_some(view: ClusterView, problem: Problem) -> bool:
     """True for a missing text or image beside which hosts still join and are repaired."""
-    return problem.text_use is not None or (problem.phase == PULL_IMAGES and any(view.unavailable.values()))
+    return problem.missing not in (None, Input.HOST_FILES) or (problem.phase == PULL_IMAGES and any(view.unavailable.values()))
 
 
 def _kind_of_work(view: ClusterView) -> Reason:
@@ -464,8 +465,8 @@ def _network(view: ClusterView) -> ConditionValue:
 
 def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> ConditionValue:
     """Whether the Nodes of these hosts are Ready and take pods."""
-    aside = [h.name for h in hosts if h.maintenance]
-    hosts = [h for h in hosts if not h.maintenance]
+    aside = [h.name for h in hosts if h.set_aside]
+    hosts = [h for h in hosts if not h.set_aside]
     unready = [h.name for h in hosts if not ((n := view.node(h)) and n.ready)]
     pressure = _pressure(view, hosts)
     if unready:

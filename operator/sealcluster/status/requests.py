@@ -45,7 +45,7 @@ def _state(view: ClusterView, annotation: str) -> RequestState:
     if annotation == RESTORE_ANNOTATION:
         if record.restore.aborted:
             return RequestState.ABORTED
-        running = record.restore.running
+        running = view.restoring
     elif annotation == ROTATE_AUTHORITIES_ANNOTATION:
         running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(hosts_with_old_authorities(view))
     elif annotation == ROTATE_ENCRYPTION_KEY_ANNOTATION:

@@ -6,11 +6,11 @@ from collections import Counter
 
 import pytest
 
-from sealcluster.api import RESTORE_ANNOTATION
+from sealcluster.api import RESTORE_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sim.simulate import cluster, job_runs, simulate
-from simulator import scenarios
+from simulator import scenarios, specs
 from simulator.model.images import CNI, HELLO, ROOTFS
 from simulator.model.machine import MANIFESTS
 
@@ -138,6 +138,23 @@ def test_a_host_that_dies_halfway_is_waited_for_and_drift_repair_starts_nothing(
         assert sim.voters() == list(HOSTS)
 
     simulate(cluster(*HOSTS), scenario)
+
+
+def test_an_edit_during_a_restore_is_a_named_wait():
+    async def scenario(sim):
+        await sim.settled()
+        request(sim, await scenarios.take_snapshots(sim))
+        await job_runs(sim, "m1", "etcd-restore-stop")
+        document = sim.desired.spec.dump()
+        document["hosts"].append(specs.host("w9", 99, "worker"))
+        sim.submit(SealClusterSpec.model_validate(document), annotations=sim.desired.annotations)
+        report = await sim.until(lambda report: report.plans.get("claim") and report.plans["claim"].actions)
+        assert [(action.host, action.waiting_for) for action in report.plans["claim"].actions] == [("w9", "the restore of etcd to end")]
+        assert report.step.phase == "etcd-restore"
+        await sim.settled()
+        assert sim.nodes() == ["m1", "w9"]
+
+    simulate(cluster("m1"), scenario)
 
 
 def test_another_snapshot_takes_the_place_of_one_whose_host_dies_halfway():

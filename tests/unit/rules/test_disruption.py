@@ -90,8 +90,8 @@ def test_workers_do_not_wait_for_the_control_plane():
     assert {reason_not_to_disrupt(view, view.hosts["w1"], stops) for stops in Stops} == {GO}
 
 
-def waits(view, *actions, acts=lambda _phase: True):
-    plans = admit(view, {action.phase: PhasePlan((action,)) for action in actions}, acts)
+def waits(view, *actions):
+    plans = admit(view, {action.phase: PhasePlan((action,)) for action in actions})
     return [plan.actions[0].waiting_for for plan in plans.values()]
 
 
@@ -116,7 +116,8 @@ def test_an_action_that_cannot_start_takes_no_turn():
     upgrade = replace(UPGRADE, host="m1")
     failed = Failure(1, Problem("CertificateFailed", "it failed", "m2"), retry_at=60.0)
     assert waits(running_view(failures={RESTART.key: failed}), RESTART, upgrade) == [GO, GO]
-    assert waits(running_view(), upgrade, RESTART, acts=lambda phase: phase != "rollout") == [GO, GO]
+    held = replace(upgrade, waiting_for="a Secret")
+    assert waits(running_view(), held, RESTART) == ["a Secret", GO]
 
 
 def test_a_new_operator_attaches_to_a_job_whatever_has_failed_since():

@@ -23,6 +23,7 @@ from sealcluster.cli.options import (
 )
 from sealcluster.cli.reconcile import delete_cluster
 from sealcluster.cli.state import cluster_lock, handover
+from sealcluster.core.activities import running_restore
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 from sealcluster.rules.handover import warning_of_retain
@@ -59,7 +60,7 @@ def delete(
         if handover.leaves_keys(records.directory, manager.state()):
             print_message(*warning_of_retain(applied.name))
     state = manager.state() if policy is DeletionPolicy.RESET else None
-    if applied.spec.adopt and state is not None and (state.converted or state.restore.running):
+    if applied.spec.adopt and state is not None and (state.converted or running_restore(state)):
         refusal = reset_refused_problem() if state.converted else undo_refused_problem()
         raise TerminalError(refusal.message, reason=refusal.reason, remedy=refusal.remedy)
     confirm("delete", applied.name, _effect(applied, policy, hosts=len(state.inventory) if state else 0), yes=yes)

@@ -80,7 +80,7 @@ def _lost_in_spec(view: ClusterView, wait: WaitOptions) -> list[str]:
 
 
 def _abort(manager: Manager, look: Look, wait: WaitOptions) -> None:
-    if look.report is not None and look.report.view.state.restore.running and not can_abort(look.report.view):
+    if look.report is not None and look.report.view.restoring and not can_abort(look.report.view):
         raise TerminalError(
             f"aborting the restore of {manager.name}: it may have replaced etcd's data already",
             reason=Reason.RESTORE_FAILED,

@@ -23,6 +23,7 @@ from sealcluster.cli.session import annotated, desired_of, holder_identity, run_
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.cli.state.settings import Settings
+from sealcluster.core.activities import running_restore
 from sealcluster.core.errors import TransientError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import Management
@@ -155,7 +156,7 @@ class LocalManager(Manager):
     def unfinished(self, annotation: str, phase: str) -> str:
         state = self.state() or StateRecord("")
         if annotation == RESTORE_ANNOTATION:
-            return state.restore.request if state.restore.running else ""
+            return running_restore(state)
         return state.encryption.request if state.encryption.key else ""
 
     def require_control(self, doing: str, command: str) -> None:
@@ -214,7 +215,7 @@ class LocalManager(Manager):
 
         with cluster_lock.hold(records.directory, "snapshots"), context.spinner("taking snapshots of etcd and restoring them on trial"):
             look = _look(report := context.environment.run(work()))
-        if not report.view.state.restore.running:
+        if not report.view.restoring:
             return look
         held_up = "no snapshots are taken while etcd is being restored", f"finish that first: sealcluster retry {self.name}"
         return replace(look, problems=(*look.problems, held_up))
@@ -228,4 +229,4 @@ def _look(report: Report) -> Look:
 
 def _has_snapshots(report: Report) -> bool:
     view = report.view
-    return view.state.restore.running or (request_served(view) and backups_finished(view))
+    return view.restoring or (request_served(view) and backups_finished(view))

@@ -10,6 +10,7 @@ from sealcluster.api.built_in import ADD_ONS, RECIPES, add_on_name, add_on_sourc
 from sealcluster.api.conditions import Reason
 from sealcluster.api.demands import demands_of
 from sealcluster.api.validation.add_ons import value_errors
+from sealcluster.core.activities import has_existed
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.errors import TerminalError, invalid_spec
@@ -190,6 +191,6 @@ class _ClusterSettings:
         That is the default in a hardened cluster, and every new cluster is hardened.
         """
         view = self.view
-        is_existing_cluster = view.initialized or view.state.adopted or view.spec.adopt or view.state.rebuild
+        is_existing_cluster = has_existed(view.state) or view.state.adopted or view.spec.adopt
         is_hardened = view.state.hardened or not is_existing_cluster
         return bool(view.spec.kubeadm.kubelet.get("serverTLSBootstrap", is_hardened))

@@ -11,6 +11,7 @@ from sealcluster.api.built_in import add_on_name
 from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.objects import short_list
+from sealcluster.core.permits import Input
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.inputs import VALUE_PREFIX, VERSION, wanted_add_on
 from sealcluster.rules.missing_inputs import is_held
@@ -95,7 +96,7 @@ def judge_add_on(view: ClusterView, image: ImageInfo) -> Verdict:
     facts = current_facts(view, image.name)
     if facts is not None and facts.tracked:
         return Verdict(AddOnState.UNMANAGED, f"{facts.tracked}, so SealCluster changes nothing")
-    is_desired_state_unknown = any(problem.missing_text for problem in view.problems) or is_held(view, image.name)
+    is_desired_state_unknown = any(problem.missing is Input.HOST_FILES for problem in view.problems) or is_held(view, image.name)
     if is_desired_state_unknown:  # so only its health is judged
         return _judge_workloads(view, image, facts, record.time)
 

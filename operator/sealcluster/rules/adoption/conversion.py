@@ -210,7 +210,7 @@ def prepared(host: HostView) -> bool:
 
 def ready_for_conversion(view: ClusterView, host: HostView) -> bool:
     """Return True unless the host is foreign and would notice the update of another one."""
-    if not host.foreign or host.maintenance or host.name not in view.updates.outdated:
+    if not host.foreign or host.set_aside or host.name not in view.updates.outdated:
         return True
     if not _load_balancer_is_ready(view, host) or needs_preparation(view, host):
         return False

@@ -6,23 +6,16 @@ here: their phases observe them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.journal_steps import HOST_PODS_JOB, JOIN_JOB, MOVE_JOB, SETTINGS_JOB, UPGRADE_JOB
-from sealcluster.core.plan import Action, PhasePlan
+from sealcluster.core.journal_steps import HOST_PODS_JOB, JOIN_JOB, MOVE_JOB
 from sealcluster.core.state import Pending
 from sealcluster.core.view import ClusterView
-from sealcluster.rules import waits
 from sealcluster.rules.names import running_job
-
-_KUBEADM_JOBS = (JOIN_JOB, UPGRADE_JOB, SETTINGS_JOB)
-"""Jobs in which kubeadm reads the cluster's configuration and Nodes."""
 
 
 class Refresh(NamedTuple):
@@ -69,7 +62,7 @@ def next_refresh(view: ClusterView) -> Refresh | None:
     if not parts:
         return None
     candidates = up_to_date or serving
-    chosen = min(candidates, key=lambda host: host.maintenance)  # a host in maintenance is the last choice
+    chosen = min(candidates, key=lambda host: host.set_aside)  # a host in maintenance is the last choice
     return Refresh(chosen, version, parts)
 
 
@@ -133,18 +126,7 @@ def hosts_with_former_addresses(view: ClusterView) -> list[HostView]:
     return hosts
 
 
-def wait_for_refresh(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """Return the plans with a wait on joins and updates while kubeadm would read the snapshot's outdated objects."""
+def is_kubeadm_config_outdated(view: ClusterView) -> bool:
+    """Return True while kubeadm would read a configuration or Nodes of the snapshot that can be brought up to date now."""
     deletes_nodes = Pending.NODES in view.state.restore.pending and view.cluster.reachable
-    if next_refresh(view) is None and not deletes_nodes:
-        return dict(plans)
-    refresh = waits.for_step("the restored etcd to be brought up to date", "etcd-restore")
-
-    def with_wait(action: Action) -> Action:
-        if action.job not in _KUBEADM_JOBS:
-            return action
-        if action.waiting_for or action.key in view.running_keys:
-            return action
-        return replace(action, waiting_for=refresh)
-
-    return {name: replace(plan, actions=tuple(map(with_wait, plan.actions))) for name, plan in plans.items()}
+    return not view.restoring and (deletes_nodes or next_refresh(view) is not None)

@@ -76,7 +76,7 @@ def member_differences(view: ClusterView) -> list[str]:
 
     Hosts that join, move or leave are left out.
     """
-    if view.state.restore.running or not in_quorum(view):
+    if view.restoring or not in_quorum(view):
         return []
     return [*_unknown_members(view), *_hosts_without_member(view), *_wrong_addresses(view)]
 

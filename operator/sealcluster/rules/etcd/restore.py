@@ -11,9 +11,6 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import acknowledged, out_of_reach
 from sealcluster.rules.names import running_job
 
-ETCD_RESTORE = "etcd-restore"
-"""Name of the phase."""
-
 PREPARE_JOB = "etcd-restore-prepare"
 STOP_JOB = "etcd-restore-stop"
 RESTORE_JOB = "etcd-restore"

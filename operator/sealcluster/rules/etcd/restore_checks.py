@@ -22,7 +22,6 @@ from sealcluster.rules import waits
 from sealcluster.rules.commands import restore_command
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
-    ETCD_RESTORE,
     OWN_DATA,
     can_abort,
     control_plane_on_record,
@@ -33,6 +32,7 @@ from sealcluster.rules.etcd.restore import (
 )
 from sealcluster.rules.host_removal import acknowledged, acknowledgement, out_of_reach, replaced
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
+from sealcluster.rules.names import ETCD_RESTORE
 
 RESTART_SECONDS = 120.0
 """The time that an API server gets to answer again after the update of its host."""
@@ -82,7 +82,7 @@ def restore_from_outside(view: ClusterView, request: str) -> str:
 
 def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:
     """Require that an adopted cluster has no unknown member of etcd. People may have joined one with kubeadm."""
-    if not view.state.adopted or view.state.restore.running:
+    if not view.state.adopted or view.restoring:
         return None
     unknown = members_without_host(view)
     if not unknown:
@@ -152,7 +152,7 @@ def _version_can_return(view: ClusterView, request: str) -> Obstacle | None:
 
 def _is_returning(view: ClusterView) -> bool:
     """Return whether a running restore takes the control plane back to an earlier version."""
-    return view.state.restore.running and bool(view.state.restore.version)
+    return view.restoring and bool(view.state.restore.version)
 
 
 def _version_after_restore(view: ClusterView) -> str:
@@ -174,7 +174,7 @@ def earlier_version(view: ClusterView, request: str) -> str | None:
     The control plane returns only if the spec asks for the version of the snapshot.
     """
     wanted = view.version if view.updates.ahead else ""
-    if view.state.restore.running:  # the static pods are moved aside, so that no host can tell its version
+    if view.restoring:  # the static pods are moved aside, so that no host can tell its version
         wanted = view.state.restore.version
     snapshot = snapshot_of(view, request)
     if not wanted or snapshot is None:

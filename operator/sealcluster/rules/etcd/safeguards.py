@@ -32,7 +32,7 @@ def hosts_needing_safeguards(view: ClusterView) -> list[HostView]:
     """Return the hosts whose safeguards are missing or out of date, and that can take new ones now."""
     state = view.state
     records_are_trusted = view.hold is None and not state.from_backup and view.pki is not None
-    cluster_runs = view.initialized and not view.deleting and not state.restore.running
+    cluster_runs = view.initialized and not view.deleting and not view.restoring
     command_leaves_them = state.safeguards and not view.by_operator
     are_wanted = view.inside or command_leaves_them
     if not (are_wanted and records_are_trusted and cluster_runs):

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RETURN_JOB, UPGRADE_JOB
 from sealcluster.core.observed_cluster import MAX_SKEW
+from sealcluster.core.permits import RECORDS, UPKEEP
 from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.requests import is_served
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
 
-TAKE = ActionType("take", "take a snapshot of etcd", Stops.NOTHING)
+SNAPSHOTS = UPKEEP.also_during(Activity.MAINTENANCE, Activity.REMOVAL).without(*RECORDS)
+"""A snapshot is most useful when something else is wrong."""
+TAKE = ActionType("take", "take a snapshot of etcd", Stops.NOTHING, permit=SNAPSHOTS)
 TAKE_FIRST = ActionType("take-first", "take the first snapshot of etcd", Stops.NOTHING)
 
 SCHEDULED_JOB = "etcd-snapshot"
@@ -107,7 +111,7 @@ def ready_waits_for(view: ClusterView, host: HostView) -> bool:
     """
     if host.facts is None or not _lacks_first_snapshot(view, host):
         return False
-    can_take_one = has_healthy_member(host) and view.hold is None and not host.maintenance
+    can_take_one = has_healthy_member(host) and view.hold is None and UPKEEP.allows(host)
     if not can_take_one:
         return False
     if action_key(ETCD_SNAPSHOTS, host.name, TAKE_FIRST) in view.failures or has_failed_snapshot(view, host):
@@ -217,7 +221,7 @@ def keys_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
     if keys is None:
         return None
     staying = [other for other in view.joined_control_plane if not other.leaving]
-    candidates = [other for other in staying if has_healthy_member(other) and not other.maintenance]
+    candidates = [other for other in staying if has_healthy_member(other) and UPKEEP.allows(other)]
     if not candidates:
         return None
     chosen = min(candidates, key=lambda other: has_failed_snapshot(view, other))

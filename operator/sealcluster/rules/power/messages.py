@@ -141,7 +141,7 @@ def power_warnings(view: ClusterView) -> Iterator[str]:
     for host in view.hosts.values():
         if host.outage is not None and host.outage.cause != Cause.IS_OFF:
             yield _outage_warning(view, host, host.outage)
-        elif host.maintenance and host.silent and (held := view.cluster.held_up.get(host.name, HeldUp())).pods:
+        elif host.set_aside and host.silent and (held := view.cluster.held_up.get(host.name, HeldUp())).pods:
             yield f"{host.name} is dead in its maintenance; {_held_text(held)}; {_how_to_free(view, host)}"
     yield from unusable_bmcs(view).values()
     if view.spec.host_repair is None:

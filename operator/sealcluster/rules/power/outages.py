@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from sealcluster.api import POWER_ANNOTATION
+from sealcluster.core.activities import was_drained_for_maintenance
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Stops
 from sealcluster.core.ports.workload import OFF_FOR_NOW, OUT_OF_SERVICE
-from sealcluster.core.state import MAINTENANCE, Cause, Outage, Step
+from sealcluster.core.state import Cause, Outage, Step
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -57,7 +58,7 @@ def wait_before_switching_off(view: ClusterView, host: HostView, outage: Outage)
 
 def is_drained(host: HostView) -> bool:
     """Return True if the host was drained for its outage or its maintenance."""
-    return host.entry is not None and host.entry.drained == MAINTENANCE
+    return was_drained_for_maintenance(host)
 
 
 def step_after_freeing(outage: Outage) -> Step:
@@ -99,7 +100,7 @@ def needs_taint_removed(view: ClusterView, host: HostView) -> bool:
 
 def is_back_at_work(view: ClusterView, host: HostView) -> bool:
     """Return True if nothing is left of an outage that has ended. The rollout ends the drain."""
-    takes_pods = not has_our_taint(view, host) and (host.maintenance or not is_drained(host))
+    takes_pods = not has_our_taint(view, host) and (host.set_aside or not is_drained(host))
     return takes_pods or view.deleting
 
 

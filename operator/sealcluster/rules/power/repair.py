@@ -53,10 +53,10 @@ def is_excused(view: ClusterView, host: HostView) -> bool:
 
 
 def _has_other_plans(view: ClusterView, host: HostView) -> bool:
-    if host.entry is None or host.spec is None or host.leaving or host.maintenance:
+    if host.entry is None or host.spec is None or host.leaving or host.set_aside:
         return True
     is_moving = bool(host.entry.moved_from) or host.wanted_ip != host.node_ip
-    is_restored = view.state.restore.running or bool(view.state.rebuild)
+    is_restored = view.restoring or view.rebuilding
     return is_moving or is_restored or host.booting
 
 
@@ -92,7 +92,7 @@ def failing_together(view: ClusterView) -> list[str]:
     failing = []
     for host in view.desired:
         node = view.node(host)
-        is_meant = host.maintenance or host.booting or (host.outage is not None and host.outage.step == Step.OFF)
+        is_meant = host.set_aside or host.booting or (host.outage is not None and host.outage.step == Step.OFF)
         if node is not None and (host.silent or node.stale) and not is_meant:
             failing.append(host.name)
     return failing if len(failing) > max(1, len(view.desired) // HOSTS_PER_FAILURE) else []

@@ -139,7 +139,7 @@ def result(view: ClusterView) -> FlagCheck | None:
 
 def eligible_hosts(view: ClusterView) -> list[HostView]:
     """Return the hosts on which the programs can be asked."""
-    return [host for host in view.joined_control_plane if host.facts is not None and not host.maintenance]
+    return [host for host in view.joined_control_plane if host.facts is not None and not host.set_aside]
 
 
 def summary(view: ClusterView) -> str:

@@ -21,7 +21,7 @@ def with_updates_recorded(view: ClusterView, state: StateRecord) -> StateRecord:
     if not view.cluster.reachable:  # without the Nodes, an unreachable host does not count as joined
         return state
     unreachable = [host for host in view.desired if view.joined(host) and host.facts is None]
-    if any(host.is_control_plane or not host.maintenance for host in unreachable):
+    if any(host.is_control_plane or not host.set_aside for host in unreachable):
         return state
     state = _with_version(view, state)
     if unreachable:

@@ -40,7 +40,7 @@ def reason_to_await_kubelet_settings(view: ClusterView) -> Wait | None:
     if not refusing:
         return None
     unconfigured = view.updates.unconfigured
-    serving = [host for host in view.control_plane if view.joined(host) and not host.maintenance]
+    serving = [host for host in view.control_plane if view.joined(host) and not host.set_aside]
     is_stored = _shared_settings_changed(view) and any(host.name not in unconfigured for host in serving)
     outdated = next((host.name for host in serving if host.name in unconfigured), None)
     for host in refusing:

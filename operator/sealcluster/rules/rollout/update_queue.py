@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import cached_property, partial
 
+from sealcluster.core.activities import was_drained_for_maintenance
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.plan import Problem, Stops
-from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -147,7 +147,7 @@ class UpdateQueue:
         wanted = version_numbers(self._view.version)[:2]
         for other in self._view.control_plane:
             node = self._view.node(other)
-            if not other.maintenance or node is None:
+            if not other.set_aside or node is None:
                 continue
             if host.is_control_plane or version_numbers(node.version)[:2] < wanted:
                 return waits.maintenance(other.name)
@@ -260,7 +260,7 @@ class UpdateQueue:
         exempt |= {host.name for host in self._queue if earlier_update_failed(view, host)}
         unhealthy = []
         for host in view.desired:
-            if not view.joined(host) or host.maintenance or host.name in exempt:
+            if not view.joined(host) or host.set_aside or host.name in exempt:
                 continue
             node = view.node(host)
             is_ready = node is not None and node.ready
@@ -366,7 +366,7 @@ def _wait_for_snapshots(view: ClusterView, host: HostView) -> Wait | None:
     Hosts in maintenance are left out, because they are waited for anyway.
     """
     for member in (host, *view.control_plane):
-        if not view.joined(member) or member.maintenance or member.leaving:
+        if not view.joined(member) or member.set_aside or member.leaving:
             continue
         if update_awaiting_snapshot(view, member):
             return waits.for_step(f"a snapshot of etcd on {member.name}", "etcd-snapshots", member.name)
@@ -398,7 +398,7 @@ def _is_drained_for_update(view: ClusterView, host: HostView) -> bool:
     drained = host.entry.drained if host.entry is not None else ""
     # A host that is back from maintenance stays drained until its update, unless the gates of other hosts may need
     # its pods.
-    if drained == MAINTENANCE and not view.spec.rollout.gates:
+    if was_drained_for_maintenance(host) and not view.spec.rollout.gates:
         return False
     if node.cordoned or drained:
         return True

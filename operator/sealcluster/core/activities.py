@@ -1,0 +1,93 @@
+"""What a cluster and each of its hosts are busy with. Outside an operation's own code, only this module reads its records.
+
+Operations overlap, so the answer is a set. It is derived from the spec, the records and the facts, and never stored.
+"""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from sealcluster.core.state import MAINTENANCE, StateRecord, Step
+
+if TYPE_CHECKING:
+    from sealcluster.core.host_view import HostView
+
+
+class Activity(Enum):
+    """An operation that is under way. A new one holds back every action until a `Permit` names it."""
+
+    DELETION = auto()
+    RESTORE = auto()
+    """etcd is being restored, and the control plane may be stopped on purpose."""
+    AFTER_RESTORE = auto()
+    """Some of what we keep in etcd is still as in the snapshot."""
+    REBUILD = auto()
+    """All control-plane hosts were lost, and new ones are built from a snapshot."""
+    CA_ROTATION = auto()
+    KEY_ROTATION = auto()
+    """Secrets are being encrypted with a new key. The activities after this one belong to a single host."""
+    MAINTENANCE = auto()
+    """A person has set the host aside, or has asked to power it off. Only its Node is changed: it is drained."""
+    OUTAGE = auto()
+    """The host may be off, from the first order to cut its power until it is back."""
+    REMOVAL = auto()
+    MOVE = auto()
+    """The host changes its address."""
+    UPDATE = auto()
+    """The host is drained for an update, and may reboot."""
+
+
+def cluster_activities(state: StateRecord, *, deleting: bool = False) -> frozenset[Activity]:
+    """Return what the cluster as a whole is busy with."""
+    under_way = {
+        Activity.DELETION: deleting,
+        Activity.RESTORE: state.restore.running,
+        Activity.AFTER_RESTORE: bool(state.restore.pending),
+        Activity.REBUILD: bool(state.rebuild),
+        Activity.CA_ROTATION: state.rotation.running,
+        Activity.KEY_ROTATION: bool(state.encryption.key),
+    }
+    return frozenset(activity for activity, is_under_way in under_way.items() if is_under_way)
+
+
+_IDLE: frozenset[Activity] = frozenset()
+"""Thousands of idle hosts share this set."""
+
+
+def host_activities(host: HostView) -> frozenset[Activity]:
+    """Return what this host is busy with."""
+    found = []
+    outage, entry = host.outage, host.entry
+    if host.leaving:
+        found.append(Activity.REMOVAL)
+    elif host.spec is not None and (host.spec.maintenance or (outage is not None and outage.drains)):
+        found.append(Activity.MAINTENANCE)
+    if outage is not None and outage.may_be_off:
+        found.append(Activity.OUTAGE)
+    if entry is not None and (entry.moved_from or host.wanted_ip != host.node_ip):
+        found.append(Activity.MOVE)
+    if entry is not None and entry.drained_for_update:
+        found.append(Activity.UPDATE)
+    return frozenset(found) if found else _IDLE
+
+
+def was_drained_for_maintenance(host: HostView) -> bool:
+    """Return True from the end of a host's drain for maintenance until it takes pods again. A person may power it off meanwhile."""
+    return host.entry is not None and host.entry.drained == MAINTENANCE
+
+
+def was_powered_on(state: StateRecord, name: str) -> bool:
+    """Return True from the order to power this host on until it is seen to run."""
+    outage = state.outages.get(name)
+    return outage is not None and outage.step == Step.BOOT
+
+
+def has_existed(state: StateRecord) -> bool:
+    """Return True if the record is that of a cluster which runs, or which ran and is being rebuilt."""
+    return state.init.initialized or bool(state.rebuild)
+
+
+def running_restore(state: StateRecord) -> str:
+    """Return the request of the restore that runs; empty if none does."""
+    return state.restore.request if state.restore.running else ""

@@ -1,0 +1,120 @@
+"""Operations meet in one place: the permits are a reviewed table, and only an operation's own code reads its records."""
+
+import ast
+import importlib
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from labkit.manifests import ROOT
+from sealcluster import phases
+from sealcluster.core.activities import Activity
+from sealcluster.core.permits import Input
+from sealcluster.core.plan import ActionType
+from sealcluster.phases import PHASES, TEARDOWN, Phase
+
+PACKAGE = Path(phases.__file__).parents[1]
+TABLE = ROOT / "tests/golden/permits.txt"
+LEGEND = """\
+Which action may start during which activity, and which inputs it needs. UPDATE_GOLDEN=1 writes this file.
++ it runs   . it waits   ~ it is postponed, and Ready does not wait for it   * its phase may waive inputs for single actions
+"""
+
+
+def types_of(phase):
+    """The types of action that the module of a phase defines or imports."""
+    return {value for value in vars(sys.modules[type(phase).__module__]).values() if isinstance(value, ActionType)}
+
+
+def cell(permit, activity):
+    if activity in permit.during:
+        return "+"
+    return "~" if activity is Activity.MAINTENANCE and permit.concerns_only_its_host else "."
+
+
+def table():
+    lines = [LEGEND, *(f"{'':52}{'| ' * index}{activity.name}" for index, activity in enumerate(Activity))]
+    for phase in (*PHASES, *TEARDOWN):
+        mark = "" if type(phase).permit_of is Phase.permit_of else " *"
+        rows = set()
+        for kind in types_of(phase):
+            permit = kind.permit or phase.permit
+            cells = " ".join(cell(permit, activity) for activity in Activity)
+            needs = " ".join(each.name.lower() for each in Input if each in permit.needs)
+            rows.add(f"{f'{phase.name}/{kind.name}{mark}':52}{cells}  {needs}".rstrip())
+        lines += sorted(rows)
+    return "\n".join(lines) + "\n"
+
+
+def test_the_table_of_actions_by_activities_is_the_reviewed_one():
+    if os.environ.get("UPDATE_GOLDEN"):
+        TABLE.write_text(table())
+    assert table() == TABLE.read_text()
+
+
+def test_the_table_has_every_type_of_action():
+    defining = (path for path in PACKAGE.rglob("*.py") if "= ActionType(" in path.read_text())
+    modules = (importlib.import_module(".".join(path.relative_to(PACKAGE.parent).with_suffix("").parts)) for path in defining)
+    defined = {value for module in modules for value in vars(module).values() if isinstance(value, ActionType)}
+    assert defined - {kind for phase in (*PHASES, *TEARDOWN) for kind in types_of(phase)} == set()
+
+
+DERIVE = ("core/activities.py", "core/state.py", "core/host_view.py", "engine/knowledge.py")
+"""They store the records, and derive the activities from them."""
+DESCRIBE = ("status/builder.py", "status/requests.py", "controller/events.py", "controller/metrics.py")
+"""They show the records to people, and no action depends on them."""
+OWNERS = {
+    "restore": ("phases/etcd_restore.py", "phases/steps/after_restore.py", "rules/etcd/restore", "rules/etcd/after_restore.py"),
+    "rebuild": ("phases/init_control_plane.py", "cli/recovery.py"),
+    "maintenance": ("api/", "phases/maintenance.py", "rules/power/messages.py"),
+    "outage": (
+        "phases/power.py",
+        "phases/steps/power_request.py",
+        "phases/steps/switching.py",
+        "rules/power/",
+        "engine/dead_host_monitor.py",
+        "rules/generations.py",
+    ),
+}
+
+
+def raw_reads(source):
+    """Yield the operation and the line for each read of a record of a restore, a rebuild, a maintenance or an outage."""
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Name) and node.id == "MAINTENANCE" and isinstance(node.ctx, ast.Load):
+            yield "maintenance", node.lineno
+        if not isinstance(node, ast.Attribute):
+            continue
+        if isinstance(node.value, ast.Attribute) and node.value.attr == "restore" and node.attr in ("running", "pending"):
+            yield "restore", node.lineno
+        elif node.attr in ("outage", "outages"):
+            yield "outage", node.lineno
+        elif node.attr in ("rebuild", "maintenance") and ast.unparse(node.value) != "waits":
+            yield node.attr, node.lineno
+
+
+def test_only_an_operations_own_code_reads_its_records():
+    """All other code asks `ClusterView.activities`, `HostView.activities` or a `Permit`."""
+    found = []
+    for path in sorted(PACKAGE.rglob("*.py")):
+        name = str(path.relative_to(PACKAGE))
+        for operation, line in raw_reads(path.read_text()):
+            if not name.startswith((*DERIVE, *DESCRIBE, *OWNERS[operation])):
+                found.append(f"{name}:{line}: {operation}")
+    assert found == []
+
+
+@pytest.mark.parametrize(
+    ("source", "operation"),
+    [
+        ("view.state.restore.running", "restore"),
+        ("bool(state.rebuild)", "rebuild"),
+        ("host.spec.maintenance", "maintenance"),
+        ("entry.drained == MAINTENANCE", "maintenance"),
+        ("state.outages.get(name)", "outage"),
+    ],
+)
+def test_a_raw_read_is_found(source, operation):
+    assert list(raw_reads(source)) == [(operation, 1)]

@@ -1,0 +1,95 @@
+"""The gate denies by default, and what it denies stays in the plan as a named wait."""
+
+from dataclasses import replace
+
+import pytest
+
+from sealcluster.core.activities import Activity
+from sealcluster.core.permits import CLUSTER_WORK, HOST_WORK, UPKEEP, Input, Permit
+from sealcluster.core.plan import Action, ActionType, Hold, PhasePlan, Problem, Stops
+from sealcluster.core.state import Cause, EncryptionRecord, Outage, RestoreRecord, RotationRecord, Step
+from sealcluster.rules import waits
+from sealcluster.rules.gate import Gate
+from unit.core.views import running_view
+
+WORK = Action("phase", ActionType("work", "work", Stops.NOTHING), "m2")
+NOTHING = Permit(frozenset(), frozenset())
+
+
+def with_state(**values):
+    view = running_view()
+    return replace(view, state=replace(view.state, **values))
+
+
+def with_host(view=None, *, spec=None, entry=None, **values):
+    view = view or running_view()
+    host = view.hosts["m2"]
+    host = replace(host, spec=host.spec.model_copy(update=spec), entry=replace(host.entry, **(entry or {})), **values)
+    return replace(view, hosts={**view.hosts, "m2": host})
+
+
+BUSY = {
+    Activity.DELETION: lambda: replace(running_view(), deleting=True),
+    Activity.RESTORE: lambda: with_state(restore=RestoreRecord("m1/1", running=True)),
+    Activity.AFTER_RESTORE: lambda: with_state(restore=RestoreRecord("m1/1", pending=("secrets",))),
+    Activity.REBUILD: lambda: with_state(rebuild="digest"),
+    Activity.CA_ROTATION: lambda: with_state(rotation=RotationRecord("1", running=True)),
+    Activity.KEY_ROTATION: lambda: with_state(encryption=EncryptionRecord("1", key="key2")),
+    Activity.MAINTENANCE: lambda: with_host(spec={"maintenance": True}),
+    Activity.OUTAGE: lambda: with_host(outage=Outage(Cause.REPAIR, Step.BOOT)),
+    Activity.REMOVAL: lambda: with_host(entry={"leaving": True}),
+    Activity.MOVE: lambda: with_host(entry={"moved_from": "10.9.9.9"}),
+    Activity.UPDATE: lambda: with_host(entry={"drained": "a boot ID"}),
+}
+
+
+def admitted(view, permit, *actions, problems=()):
+    plan = PhasePlan(actions or (WORK,), problems, total=1)
+    return Gate(view).admit(plan, permit, lambda _action: permit, "working")
+
+
+@pytest.mark.parametrize("activity", Activity)
+def test_an_activity_holds_back_what_does_not_name_it(activity):
+    view = BUSY[activity]()
+    assert Gate(view).conflicts(NOTHING, "m2") == [activity]
+    assert admitted(view, NOTHING).actions[0].waiting_for
+    assert admitted(view, NOTHING.also_during(activity)).actions == (WORK,)
+
+
+def test_the_activity_of_one_host_does_not_hold_back_another():
+    assert Gate(BUSY[Activity.OUTAGE]()).wait_of(NOTHING, "m1") is None
+
+
+def test_work_for_a_host_in_maintenance_alone_is_postponed_with_its_problems():
+    plan = admitted(BUSY[Activity.MAINTENANCE](), HOST_WORK, problems=(Problem("DriftFound", "drift", "m2"),))
+    assert plan == PhasePlan()
+
+
+def test_work_for_the_cluster_names_the_maintenance_that_it_waits_for():
+    behind = replace(WORK, host="m1", waiting_for=waits.certificates("m2"))
+    plan = admitted(BUSY[Activity.MAINTENANCE](), CLUSTER_WORK, WORK, behind)
+    assert [action.waiting_for for action in plan.actions] == ["the maintenance of m2 to end"] * 2
+    assert [problem.message for problem in plan.problems] == ["working cannot finish while m2 is in maintenance"]
+
+
+def test_a_restore_gets_the_hosts_in_maintenance_too():
+    view = with_host(BUSY[Activity.RESTORE](), spec={"maintenance": True})
+    assert admitted(view, UPKEEP.also_during(Activity.RESTORE)).actions == (WORK,)
+
+
+@pytest.mark.parametrize(
+    ("lack", "missing", "wait"),
+    [
+        ({"hold": Hold(waits.for_person("a take-over"))}, Input.CONFIRMED_RECORDS, "a take-over"),
+        ({"problems": (Problem("PKIMissing", "no keys", cluster=True),)}, Input.KEYS, "the cluster's records (no keys)"),
+        (
+            {"problems": (Problem("SecretMissing", "no text", cluster=True, missing=Input.HOST_FILES),)},
+            Input.HOST_FILES,
+            "a Secret or ConfigMap (no text)",
+        ),
+    ],
+)
+def test_a_missing_input_holds_back_only_what_needs_it(lack, missing, wait):
+    view = replace(running_view(), **lack)
+    assert admitted(view, HOST_WORK).actions[0].waiting_for == wait
+    assert admitted(view, HOST_WORK.without(missing)).actions == (WORK,)
