@@ -76,7 +76,7 @@ nav:
   - Making a cluster image: making-images.md
   - Performance: performance.md
 - Develop:
-  - Architecture: architecture.md
-  - Threat model: threat-model.md
-  - Simulation: simulation.md
-  - Tests on lab machines: testing.md
+  - Architecture: design/architecture.md
+  - Threat model: design/threat-model.md
+  - Simulation: design/simulation.md
+  - Tests on lab machines: design/testing.md

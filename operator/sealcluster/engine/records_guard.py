@@ -1,4 +1,4 @@
-"""Keeps old records, and a second manager, from changing a cluster. See "Old records" in docs/architecture.md.
+"""Keeps old records, and a second manager, from changing a cluster. See "Old records" in docs/design/architecture.md.
 
 It runs before every plan. It compares the records with the hosts and sets `Observer.hold`. While nothing differs, it
 begins a generation for each change of the records and shows it to the control-plane hosts.

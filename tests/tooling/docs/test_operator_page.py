@@ -29,5 +29,5 @@ def test_what_has_no_default_is_empty() -> None:
 
 
 def test_variables_that_other_pages_name_exist() -> None:
-    named = {name for page in (ROOT / "docs").glob("*.md") for name in re.findall(r"SEALCLUSTER_[A-Z_]*[A-Z]\b", page.read_text())}
+    named = {name for page in (ROOT / "docs").rglob("*.md") for name in re.findall(r"SEALCLUSTER_[A-Z_]*[A-Z]\b", page.read_text())}
     assert named - set(ROWS) == {"SEALCLUSTER_STATE"}, "the command line's own"

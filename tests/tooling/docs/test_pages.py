@@ -83,7 +83,7 @@ def test_expressions_name_metrics_that_exist() -> None:
     assert {re.sub("_bucket$", "", name) for name in re.findall(r"sealcluster_\w+", METRICS)} == set(listed())
 
 
-@pytest.mark.parametrize("page", ["architecture.md", "pictures/pipeline.svg"])
+@pytest.mark.parametrize("page", ["design/architecture.md", "pictures/pipeline.svg"])
 def test_every_phase_is_shown(page: str) -> None:
     text = (DOCS / page).read_text()
     assert [phase.name for phase in PHASES if f"`{phase.name}`" not in text and f">{phase.name}<" not in text] == []
@@ -109,7 +109,7 @@ def test_files_that_pages_name_exist() -> None:
 
 def test_the_walk_through_the_code_names_files_and_what_they_define() -> None:
     package = ROOT / "operator/sealcluster"
-    walk = (DOCS / "architecture.md").read_text().split("## From an event to a job and the status")[1].split("\n## ")[0]
+    walk = (DOCS / "design/architecture.md").read_text().split("## From an event to a job and the status")[1].split("\n## ")[0]
     steps = [line for line in walk.splitlines() if re.match(r"\| \d+ ", line)]
     assert len(steps) > 10
     for step in steps:
@@ -121,7 +121,7 @@ def test_the_walk_through_the_code_names_files_and_what_they_define() -> None:
 
 def test_pages_that_the_product_and_the_chart_name_exist() -> None:
     files = [*(ROOT / "operator").rglob("*.py"), *(path for path in (ROOT / "charts").rglob("*") if path.is_file())]
-    named = {name for path in files for name in re.findall(r"\bdocs/([\w-]+\.md)", path.read_text())}
+    named = {name for path in files for name in re.findall(r"\bdocs/([\w/-]+\.md)", path.read_text())}
     assert {name for name in named if not (DOCS / name).exists()} == set()
     assert named >= {"reasons.md", "runbooks.md"}
 

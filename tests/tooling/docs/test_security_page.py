@@ -8,7 +8,7 @@ import pytest
 
 from labkit.manifests import ROOT
 
-PAGE = (ROOT / "docs" / "threat-model.md").read_text()
+PAGE = (ROOT / "docs/design/threat-model.md").read_text()
 ROWS = [line for line in PAGE.splitlines() if line.startswith("|") and "::" in line]
 NAMED = re.compile(r"`([A-Za-z0-9_./-]+\.(?:py|sh|yaml|md|toml|txt))(?:::(\w+))?`")
 
