@@ -24,9 +24,9 @@ watch:
   namespaces: []
 
 crds:
-  # Install and upgrade the CustomResourceDefinition with the chart.
+  # Install and upgrade the CRD with the chart.
   enabled: true
-  # Keep the CustomResourceDefinition, and so all SealClusters, when the release is uninstalled.
+  # Keep the CRD, and so all SealClusters, when the release is uninstalled.
   keep: true
 
 rbac:
@@ -44,7 +44,7 @@ serviceAccount:
   annotations: {}
 
 operator:
-  # Number of pods. They share the SealClusters, and take over from one another within seconds. 0 stops the operator; jobs on hosts keep running.
+  # Number of pods; run several for high availability (HA). They share the SealClusters, and fail over to one another within seconds. 0 stops the operator; jobs on hosts keep running.
   replicas: 1
   # Removals of hosts that wait for an approval in every cluster, whatever its spec.rollout.removalApproval says: Never, Large or Always.
   removalApproval: Never
@@ -83,23 +83,23 @@ contentStore:
   persistence:
     # Keep the store in a PersistentVolumeClaim, so that a new pod does not download the images again. The store is only a cache.
     enabled: false
-    # Name of an existing claim. Empty: the chart creates one.
+    # Name of an existing PVC. Empty: the chart creates one.
     existingClaim: ""
-    # Storage class of the claim. Empty: the cluster's default.
+    # Storage class of the PVC. Empty: the cluster's default.
     storageClass: ""
-    # Access modes of the claim. More than one replica needs ReadWriteMany.
+    # Access modes of the PVC. More than one replica needs ReadWriteMany.
     accessModes: [ReadWriteOnce]
-    # Size of the claim.
+    # Size of the PVC.
     size: 50Gi
-    # Annotations of the claim.
+    # Annotations of the PVC.
     annotations: {}
 
 archives:
-  # Claim with image archives, mounted read-only by every replica, for references such as `oci-archive:kubernetes.tar`. Empty: none.
+  # PVC with image archives, mounted read-only by every replica, for references such as `oci-archive:kubernetes.tar`. Empty: none.
   existingClaim: ""
 
 extraCA:
-  # PEM certificates of additional certificate authorities to trust for registries of cluster images.
+  # PEM certificates of additional CAs to trust for registries of cluster images.
   pem: ""
   configMap:
     # ConfigMap with such certificates, instead of `pem`.

@@ -4,7 +4,7 @@
   for: 15m
   labels: {severity: critical}
   annotations:
-    summary: No SealCluster operator is at work
+    summary: No SealCluster operator is running
     description: The clusters keep running, but nothing is repaired, changed or monitored.
 - alert: SealClusterOperatorRestarts
   expr: changes(process_start_time_seconds[1h]) > 3 and on (job, instance) sealcluster_objects
@@ -46,15 +46,15 @@
   for: 5m
   labels: {severity: critical}
   annotations:
-    summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} needs a person
-    description: Its repair has failed or is not allowed. status.hosts says why, and what the host holds up.
+    summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} requires manual action
+    description: Fencing or repairing it has failed or is not allowed. status.hosts says why, and what the host blocks.
 - alert: SealClusterBmcUnusable
   expr: sealcluster_hosts{state="bmc_unusable"} > 0
   for: 1h
   labels: {severity: warning}
   annotations:
     summary: "{{ $value }} BMCs of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are unusable"
-    description: They do not answer, or are not proven to be those of their hosts. status.warnings says why.
+    description: They do not answer, or have not passed the check that they belong to their hosts. status.warnings says why.
 - alert: SealClusterNodesNotReady
   expr: >-
     sealcluster_hosts{state="joined"} - ignoring (state) sealcluster_hosts{state="ready"} > 0
@@ -105,7 +105,7 @@
   labels: {severity: critical}
   annotations:
     summary: "Records of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are missing or damaged: {{ $labels.reason }}"
-    description: Secrets with the cluster's certificate authorities or its state record are missing or damaged. The operator changes nothing on the hosts until they are restored.
+    description: Secrets with the cluster's CAs or its state record are missing or damaged. The operator changes nothing on the hosts until they are restored.
 - alert: SealClusterSnapshotOld
   expr: time() - sealcluster_etcd_snapshot_timestamp_seconds > 2 * sealcluster_etcd_snapshot_interval_seconds
   for: 2h

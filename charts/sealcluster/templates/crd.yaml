@@ -177,7 +177,7 @@ spec:
                     mode:
                       description: 'Manage: the application follows the spec, and an add-on is watched and repaired. InstallOnce:
                         it is left alone after its first installation, for example to Argo CD or Flux. Remove: the objects
-                        of an add-on are deleted, except definitions, namespaces and volumes. Deleting the entry removes nothing.
+                        of an add-on are deleted, except CRDs, namespaces and volumes. Deleting the entry removes nothing.
                         Default: Manage.'
                       enum:
                       - Manage
@@ -186,8 +186,8 @@ spec:
                       type: string
                     takeOver:
                       description: 'What an add-on takes over if the cluster has it from somebody else. Objects: its Helm
-                        release and its objects. All: also shared definitions and namespaces. Nothing is taken from a managed
-                        entry, Argo CD or Flux. Default: nothing, and the change waits.'
+                        release and its objects. All: also shared CRDs and namespaces. Nothing is taken from a managed entry,
+                        Argo CD or Flux. Default: nothing, and the change waits.'
                       enum:
                       - Objects
                       - All
@@ -539,12 +539,12 @@ spec:
                         such as clusterDNS, are refused. Needs Kubernetes v1.30 or later.'
                     maintenance:
                       type: boolean
-                      description: Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster
-                        changes nothing on the host, and you can reboot it or switch it off. Remove the field to end the maintenance.
+                      description: Whether the host is in maintenance mode. Its Node is cordoned and drained; then SealCluster
+                        changes nothing on the host, and you can reboot it or power it off. Remove the field to end the maintenance.
                         It counts towards spec.rollout.maxUnavailable. More than half of the control-plane hosts must stay.
                     bmc:
-                      description: The BMC that switches this host on and off, for `sealcluster power` and spec.hostRepair.
-                        It is used only after it has been proven to be this host's own.
+                      description: The BMC that powers this host on and off, for `sealcluster power` and for fencing (spec.hostRepair).
+                        It is used only after an identity check has shown that it is this host's own.
                       properties:
                         address:
                           description: IPv4 address or DNS name of the BMC, without https:// and without a path.
@@ -561,8 +561,8 @@ spec:
                           minimum: 1
                           type: integer
                         credentialsSecretRef:
-                          description: Secret with the keys username and password. The account must be allowed to switch the
-                            power.
+                          description: Secret with the keys username and password. The account must be allowed to control
+                            the power.
                           properties:
                             name:
                               description: Name of the Secret, in the namespace of the SealCluster.
@@ -576,8 +576,8 @@ spec:
                           - name
                           type: object
                         caSecretRef:
-                          description: Key of a Secret with the certificate authorities (PEM) that sign the BMC's certificate.
-                            The certificate must have address as a name.
+                          description: Key of a Secret with the CA certificates (PEM) that verify the BMC's certificate. The
+                            certificate must have address as a name.
                           properties:
                             name:
                               description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
@@ -685,9 +685,8 @@ spec:
                     properties:
                       policy:
                         description: 'Which host keys to accept. Strict: keys that knownHostsSecretRef lists, keys signed
-                          by a certificate authority listed there, and keys recorded earlier. TrustOnFirstUse: also the key
-                          that a new host shows on the first connection, which is then recorded. Both refuse a changed key.
-                          Default: Strict.'
+                          by a CA listed there, and keys recorded earlier. TrustOnFirstUse: also the key that a new host shows
+                          on the first connection, which is then recorded. Both refuse a changed key. Default: Strict.'
                         enum:
                         - Strict
                         - TrustOnFirstUse
@@ -821,9 +820,9 @@ spec:
                 default: {}
               installPackages:
                 type: boolean
-                description: 'Whether to install the packages that preflight misses on a new host, with apt-get, dnf or zypper.
-                  Nothing is upgraded or removed, and the packages stay when the host is released. Default: no, but the command
-                  line asks on a terminal.'
+                description: 'Whether to install the packages that preflight finds missing on a new host, with apt-get, dnf
+                  or zypper. Nothing is upgraded or removed, and the packages stay when the host is released. Default: no,
+                  but the command line asks on a terminal.'
               env:
                 additionalProperties:
                   maxLength: 4096
@@ -1025,15 +1024,17 @@ spec:
                     x-kubernetes-validations:
                     - message: must be an IPv4 address, such as 10.0.0.11
                       rule: isIP(self) && ip(self).family() == 4
-                    description: 'IPv4 address in the hosts'' own network at which clients outside the cluster reach the control
-                      plane. One control-plane host has it, and it fails over to another one within seconds. It must be unused,
-                      and in a network of every control-plane host. It does not work in networks that ignore ARP announcements,
-                      like those of most public clouds. Default: kubeconfigs name one control-plane host.'
+                    description: 'Floating VIP for a highly available (HA) control plane: an IPv4 address in the hosts'' own
+                      network, for clients outside the cluster. One control-plane host has it, and it fails over to another
+                      one within seconds. It must be unused, and in a network of every control-plane host. It does not work
+                      in networks that ignore ARP announcements, like those of most public clouds. Default: kubeconfigs name
+                      one control-plane host.'
                   vip:
                     default: 10.103.97.2
-                    description: 'Virtual IPv4 address of the control plane, which lvscare balances on the workers. With loadBalancer
-                      External: the address of your load balancer. Cannot be changed once the first host is being set up:
-                      certificates and kubeconfig files of the cluster contain it. Default: 10.103.97.2.'
+                    description: 'Internal IPv4 VIP of the control plane, which lvscare balances on the workers. With loadBalancer
+                      External: the address of your load balancer. The VIP for clients outside the cluster is spec.endpoint.address.
+                      Cannot be changed once the first host is being set up: certificates and kubeconfig files of the cluster
+                      contain it. Default: 10.103.97.2.'
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -1112,7 +1113,7 @@ spec:
                       - name
                       type: object
                     caFrom:
-                      description: Secret or ConfigMap with the PEM certificates of the authorities to trust for this server.
+                      description: Secret or ConfigMap with the CA certificates (PEM) to trust for this server.
                       properties:
                         secretKeyRef:
                           description: Key of a Secret. Only root can read the resulting file on the hosts.
@@ -1194,8 +1195,7 @@ spec:
                             - name
                             type: object
                           caFrom:
-                            description: Secret or ConfigMap with the PEM certificates of the authorities to trust for this
-                              server.
+                            description: Secret or ConfigMap with the CA certificates (PEM) to trust for this server.
                             properties:
                               secretKeyRef:
                                 description: Key of a Secret. Only root can read the resulting file on the hosts.
@@ -1263,8 +1263,8 @@ spec:
                   type: object
                 maxItems: 32
                 type: array
-                description: Mirrors, certificate authorities and logins with which the hosts pull the container images of
-                  workloads. A change reaches all hosts at once, without a drain.
+                description: Mirrors, CAs and credentials with which the hosts pull the container images of workloads. A change
+                  reaches all hosts at once, without a drain.
               kubeadm:
                 description: Your own kubeadm, kubelet and kube-proxy configuration, merged over SealCluster's defaults.
                 properties:
@@ -1471,9 +1471,9 @@ spec:
                         than zero'
                   caValidity:
                     default: 100y
-                    description: 'Lifetime of the certificate authorities. Numbers with units, such as 1h30m: y (365 days),
-                      w, d, h, m (minutes) or s. Cannot be changed once the first host is being set up: the certificate authorities
-                      were created with it. Default: 100y.'
+                    description: 'Lifetime of the cluster''s CAs. Numbers with units, such as 1h30m: y (365 days), w, d, h,
+                      m (minutes) or s. Cannot be changed once the first host is being set up: the CAs were created with it.
+                      Default: 100y.'
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -1574,8 +1574,8 @@ spec:
                         - name
                         type: object
                       caSecretRef:
-                        description: Key of a Secret with certificate authorities (PEM) to trust for the endpoint, in addition
-                          to the system's.
+                        description: Key of a Secret with CA certificates (PEM) to trust for the endpoint, in addition to
+                          the system's.
                         properties:
                           name:
                             description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
@@ -1597,14 +1597,14 @@ spec:
                         - name
                         type: object
                       recipients:
-                        description: 'Public keys of age (age1…) for which backups are encrypted. Each of their private keys
+                        description: 'The age public keys (age1…) for which backups are encrypted. Each of their private keys
                           opens a backup. Keep these outside of the cluster: SealCluster never needs them.'
                         items:
                           maxLength: 62
                           type: string
                           x-kubernetes-validations:
                           - rule: self.matches("^age1[02-9ac-hj-np-z]{58}$")
-                            message: must be a public key of age (age1…), as age-keygen prints it
+                            message: must be an age public key (age1…), as age-keygen prints it
                         maxItems: 16
                         minItems: 1
                         type: array
@@ -1783,10 +1783,10 @@ spec:
                       a reboot, its maintenance or its removal, such as the volumes of a replicated storage. With gates, these
                       hosts go one at a time. Repairs and renewals of certificates do not wait.
                   localVolumes:
-                    description: 'What happens before a host is removed, renamed or given another role while claims have their
-                      data only there. Acknowledge: it waits for an annotation that names the host; the status has the command.
-                      Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in those that were created
-                      before this field existed.'
+                    description: 'What happens before a host is removed, renamed or given another role while it holds the
+                      only copy of a PVC''s data. Acknowledge: it waits for an annotation that names the host; the status
+                      has the command. Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in
+                      those that were created before this field existed.'
                     enum:
                     - Acknowledge
                     - Warn
@@ -1902,8 +1902,8 @@ spec:
                 type: object
                 default: {}
               hostRepair:
-                description: 'If set, the operator repairs dead hosts that have a bmc: it switches one off, frees its pods
-                  and volumes, and switches it on again. Default: dead hosts wait for a person.'
+                description: 'Node fencing. If set, the operator powers off a dead host that has a bmc, fails its pods and
+                  volumes over, and powers it on again. Default: dead hosts wait for a person.'
                 properties:
                   after:
                     default: 10m
@@ -1938,8 +1938,8 @@ spec:
               message: needs at least one host with the role control-plane
               rule: self.hosts.exists(h, ('control-plane' in h.roles || 'master' in h.roles))
             - fieldPath: .hosts
-              message: 'sets too many control-plane hosts aside for maintenance: more than half of them must stay, or etcd
-                stops'
+              message: 'puts too many control-plane hosts into maintenance: more than half of them must stay, or etcd loses
+                its quorum'
               rule: '!self.hosts.exists(h, has(h.maintenance) && h.maintenance && (''control-plane'' in h.roles || ''master''
                 in h.roles)) || self.hosts.filter(h, has(h.maintenance) && h.maintenance && (''control-plane'' in h.roles
                 || ''master'' in h.roles)).size() * 2 < self.hosts.filter(h, (''control-plane'' in h.roles || ''master'' in
@@ -2237,7 +2237,7 @@ spec:
                         blockedBy:
                           maxLength: 256
                           type: string
-                          description: Gates, pods and disruption budgets that would block a drain, if it began now.
+                          description: Gates, pods and PDBs that would block a drain, if it began now.
                       required:
                       - phase
                       - what
@@ -2360,7 +2360,7 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
-                description: Built-in images for which this SealCluster has a recipe that mends something.
+                description: Built-in images for which this SealCluster has a recipe that fixes something.
               addOns:
                 items:
                   description: Last observed state of an add-on.
@@ -2486,7 +2486,7 @@ spec:
                 type: object
               snapshots:
                 items:
-                  description: Snapshot of etcd that was proven by restoring it.
+                  description: Snapshot of etcd that was verified by a test restore.
                   properties:
                     name:
                       description: 'Name of the snapshot: the host on whose disk it is, and the revision of etcd, such as
@@ -2659,7 +2659,7 @@ spec:
             value'
           fieldPath: .spec.registry.port
         - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.certificates.caValidity == oldSelf.spec.certificates.caValidity'
-          message: 'cannot be changed: the certificate authorities were created with it; restore the previous value'
+          message: 'cannot be changed: the CAs were created with it; restore the previous value'
           fieldPath: .spec.certificates.caValidity
     subresources:
       status: {}

@@ -25,12 +25,12 @@ ACKNOWLEDGE_LOST_ANNOTATION = f"{GROUP}/acknowledge-lost"
 its host once; for a machine that has joined again, append `@` and any text."""
 
 ACKNOWLEDGE_DATA_ANNOTATION = f"{GROUP}/acknowledge-data"
-"""`<host>`: this host may leave although claims have their data only there. Separate several with commas. Each lets one removal begin; for a later
+"""`<host>`: this host may leave although it holds the only copy of a PVC's data. Separate several with commas. Each lets one removal begin; for a later
 host with the same name, append `@` and any text. `add-on/<name>@<digest>`, from the message: the change of this add-on may cost the listed data."""
 
 POWER_ANNOTATION = f"{GROUP}/power"
-"""`on:<host>`, `off:<host>` or `cycle:<host>`: switch this host through its BMC. `is-off:<host>`: this host is off, so its pods and volumes may be
-freed; separate several with commas. Each value is carried out or refused once; to ask for the same again, append `@` and any text."""
+"""`on:<host>`, `off:<host>` or `cycle:<host>`: control this host's power through its BMC. `is-off:<host>`: this host is off, so its pods and volumes may
+fail over; separate several with commas. Each value is carried out or refused once; to ask for the same again, append `@` and any text."""
 
 SNAPSHOT_ANNOTATION = f"{GROUP}/snapshot"
 """A new value makes every control-plane host take a snapshot of etcd now."""
@@ -40,11 +40,11 @@ RESTORE_ANNOTATION = f"{GROUP}/restore"
 twice; to restore the same snapshot again, append `@` and any text. Removing the annotation aborts a restore that has replaced no data yet."""
 
 ROTATE_AUTHORITIES_ANNOTATION = f"{GROUP}/rotate-authorities"
-"""A new value replaces the cluster's certificate authorities. The former ones stay accepted until `retire-authorities` has the same value.
-A value that ends with `@unless-running` continues a replacement that is under way, instead of beginning another one after it."""
+"""A new value rotates the cluster's CAs. The old ones stay accepted until `retire-authorities` has the same value.
+A value that ends with `@unless-running` continues a rotation that is under way, instead of beginning another one after it."""
 
 RETIRE_AUTHORITIES_ANNOTATION = f"{GROUP}/retire-authorities"
-"""The value of `rotate-authorities` whose former certificate authorities are no longer accepted once every host has new certificates."""
+"""The value of `rotate-authorities` whose old CAs are no longer accepted once every host has new certificates."""
 
 ROTATE_ENCRYPTION_KEY_ANNOTATION = f"{GROUP}/rotate-encryption-key"
 """A new value makes API servers encrypt Secrets with a new key, those that exist included."""

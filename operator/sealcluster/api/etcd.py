@@ -32,13 +32,13 @@ BucketName = Annotated[
 
 AgeRecipient = Annotated[
     str,
-    matching(r"^age1[02-9ac-hj-np-z]{58}$", "must be a public key of age (age1…), as age-keygen prints it", max_length=62),
+    matching(r"^age1[02-9ac-hj-np-z]{58}$", "must be an age public key (age1…), as age-keygen prints it", max_length=62),
 ]
 """Public key of age, as `age-keygen` prints it."""
 
 
 class Snapshots(ApiModel):
-    """Snapshots of etcd on the disks of the control-plane hosts. Each one is restored on trial before it counts."""
+    """Snapshots of etcd on the disks of the control-plane hosts. Each one is verified by a test restore before it counts."""
 
     interval: Duration = "6h"
     """Time between two snapshots of a control-plane host.
@@ -84,10 +84,10 @@ class Backup(ApiModel):
     """Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."""
 
     ca_secret_ref: KeyRef | None = None
-    """Key of a Secret with certificate authorities (PEM) to trust for the endpoint, in addition to the system's."""
+    """Key of a Secret with CA certificates (PEM) to trust for the endpoint, in addition to the system's."""
 
     recipients: Annotated[tuple[AgeRecipient, ...], Field(min_length=1, max_length=16)]
-    """Public keys of age (age1…) for which backups are encrypted. Each of their private keys opens a backup. Keep these outside of the
+    """The age public keys (age1…) for which backups are encrypted. Each of their private keys opens a backup. Keep these outside of the
     cluster: SealCluster never needs them."""
 
     keep: Annotated[int, Strict(), Field(ge=1, le=1000)] = 30

@@ -111,13 +111,13 @@ class Host(ApiModel):
     restarts only this kubelet. Fields on which the cluster depends, such as clusterDNS, are refused. Needs Kubernetes v1.30 or later."""
 
     maintenance: Flag | None = None
-    """Whether to set the host aside for maintenance. Its Node is cordoned and drained; then SealCluster changes nothing on the host, and you can
-    reboot it or switch it off. Remove the field to end the maintenance. It counts towards spec.rollout.maxUnavailable. More than half of the
+    """Whether the host is in maintenance mode. Its Node is cordoned and drained; then SealCluster changes nothing on the host, and you can
+    reboot it or power it off. Remove the field to end the maintenance. It counts towards spec.rollout.maxUnavailable. More than half of the
     control-plane hosts must stay."""
 
     bmc: Bmc | None = None
-    """The BMC that switches this host on and off, for `sealcluster power` and spec.hostRepair. It is used only after it has been proven
-    to be this host's own."""
+    """The BMC that powers this host on and off, for `sealcluster power` and for fencing (spec.hostRepair). It is used only after
+    an identity check has shown that it is this host's own."""
 
     @property
     def kubelet_text(self) -> str:

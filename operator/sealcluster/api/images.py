@@ -144,12 +144,12 @@ class ClusterImage(ApiModel):
 
     mode: ApplicationMode | None = None
     """Manage: the application follows the spec, and an add-on is watched and repaired. InstallOnce: it is left alone after its first
-    installation, for example to Argo CD or Flux. Remove: the objects of an add-on are deleted, except definitions, namespaces and volumes.
+    installation, for example to Argo CD or Flux. Remove: the objects of an add-on are deleted, except CRDs, namespaces and volumes.
     Deleting the entry removes nothing. Default: Manage."""
 
     take_over: TakeOver | None = None
     """What an add-on takes over if the cluster has it from somebody else. Objects: its Helm release and its objects. All: also shared
-    definitions and namespaces. Nothing is taken from a managed entry, Argo CD or Flux. Default: nothing, and the change waits."""
+    CRDs and namespaces. Nothing is taken from a managed entry, Argo CD or Flux. Default: nothing, and the change waits."""
 
     delete_hooks: DeleteHooks | None = None
     """Whether a chart's pre-delete and post-delete hooks run when it is removed. They can destroy volumes. Default: the removal of a

@@ -27,8 +27,8 @@ class Certificates(ApiModel):
     """Lifetime of certificates issued from now on, at most caValidity. They are renewed after two thirds of it.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
-    ca_validity: Annotated[Duration, Immutable("the certificate authorities were created with it")] = "100y"
-    """Lifetime of the certificate authorities.
+    ca_validity: Annotated[Duration, Immutable("the CAs were created with it")] = "100y"
+    """Lifetime of the cluster's CAs.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     extra_sans: Annotated[
@@ -162,7 +162,7 @@ class Rollout(ApiModel):
     the volumes of a replicated storage. With gates, these hosts go one at a time. Repairs and renewals of certificates do not wait."""
 
     local_volumes: LocalVolumePolicy | None = None
-    """What happens before a host is removed, renamed or given another role while claims have their data only there. Acknowledge: it waits for an
+    """What happens before a host is removed, renamed or given another role while it holds the only copy of a PVC's data. Acknowledge: it waits for an
     annotation that names the host; the status has the command. Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in
     those that were created before this field existed."""
 

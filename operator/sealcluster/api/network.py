@@ -94,13 +94,13 @@ class Endpoint(ApiModel):
     """Port of the API servers and of the load balancer in front of them. An external load balancer must listen on it too."""
 
     address: IPv4 | None = None
-    """IPv4 address in the hosts' own network at which clients outside the cluster reach the control plane. One control-plane host has it, and
-    it fails over to another one within seconds. It must be unused, and in a network of every control-plane host. It does not work in networks
-    that ignore ARP announcements, like those of most public clouds. Default: kubeconfigs name one control-plane host."""
+    """Floating VIP for a highly available (HA) control plane: an IPv4 address in the hosts' own network, for clients outside the cluster. One
+    control-plane host has it, and it fails over to another one within seconds. It must be unused, and in a network of every control-plane host. It does
+    not work in networks that ignore ARP announcements, like those of most public clouds. Default: kubeconfigs name one control-plane host."""
 
     vip: Annotated[IPv4, Immutable(_ENDPOINT)] = "10.103.97.2"
-    """Virtual IPv4 address of the control plane, which lvscare balances on the workers. With loadBalancer External: the address of your
-    load balancer."""
+    """Internal IPv4 VIP of the control plane, which lvscare balances on the workers. With loadBalancer External: the address of your
+    load balancer. The VIP for clients outside the cluster is spec.endpoint.address."""
 
     load_balancer: LoadBalancer = LoadBalancer.AUTO
     """Load balancer that runs on each worker and leads to the API servers. Auto: lvscare if the kernel of the worker supports IPVS and an

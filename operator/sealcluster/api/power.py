@@ -19,7 +19,7 @@ SystemPath = Annotated[str, matching(r"^/[!-~]+$", "must be the path of a Redfis
 
 
 class Bmc(ApiModel):
-    """Baseboard management controller that switches a host on and off. SealCluster speaks Redfish over HTTPS with it."""
+    """Baseboard management controller that powers a host on and off. SealCluster speaks Redfish over HTTPS with it."""
 
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
@@ -36,10 +36,10 @@ class Bmc(ApiModel):
     """Port of its Redfish service."""
 
     credentials_secret_ref: SecretRef
-    """Secret with the keys username and password. The account must be allowed to switch the power."""
+    """Secret with the keys username and password. The account must be allowed to control the power."""
 
     ca_secret_ref: KeyRef | None = None
-    """Key of a Secret with the certificate authorities (PEM) that sign the BMC's certificate. The certificate must have address as a name."""
+    """Key of a Secret with the CA certificates (PEM) that verify the BMC's certificate. The certificate must have address as a name."""
 
     fingerprint: Fingerprint | None = None
     """SHA-256 fingerprint of the BMC's certificate, for one that is self-signed."""
@@ -61,7 +61,7 @@ class Bmc(ApiModel):
 
 
 class HostRepair(ApiModel):
-    """When the operator switches a dead host off, frees its pods and switches it on again."""
+    """When the operator fences a dead host: it powers the host off, fails its pods over and powers it on again."""
 
     after: Duration = "10m"
     """How long both the kubelet and the SSH server must have been silent, at least 1m. Choose more than your slowest host needs for a reboot.

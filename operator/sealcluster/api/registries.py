@@ -22,7 +22,7 @@ class RegistryAccess(ApiModel):
     """Secret with the keys username and password. Every pod of the cluster can pull with this login."""
 
     ca_from: ConfigSource | None = None
-    """Secret or ConfigMap with the PEM certificates of the authorities to trust for this server."""
+    """Secret or ConfigMap with the CA certificates (PEM) to trust for this server."""
 
     @property
     def login_places(self) -> tuple[Place, ...]:

@@ -54,7 +54,7 @@ class SealClusterSpec(ApiModel):
             holds=lambda spec: (
                 (aside := sum(bool(h.maintenance) for h in spec.control_plane())) == 0 or aside * 2 < len(spec.control_plane())
             ),
-            message="sets too many control-plane hosts aside for maintenance: more than half of them must stay, or etcd stops",
+            message="puts too many control-plane hosts into maintenance: more than half of them must stay, or etcd loses its quorum",
             field="hosts",
         ),
         Rule(
@@ -101,7 +101,7 @@ class SealClusterSpec(ApiModel):
     """How SealCluster connects to the hosts."""
 
     install_packages: Flag | None = None
-    """Whether to install the packages that preflight misses on a new host, with apt-get, dnf or zypper. Nothing is upgraded or removed, and the
+    """Whether to install the packages that preflight finds missing on a new host, with apt-get, dnf or zypper. Nothing is upgraded or removed, and the
     packages stay when the host is released. Default: no, but the command line asks on a terminal."""
 
     env: Env = Field(default={})
@@ -121,7 +121,7 @@ class SealClusterSpec(ApiModel):
     """Container registry inside the cluster."""
 
     registries: Annotated[tuple[WorkloadRegistry, ...], Field(max_length=32)] | None = None
-    """Mirrors, certificate authorities and logins with which the hosts pull the container images of workloads. A change reaches all hosts
+    """Mirrors, CAs and credentials with which the hosts pull the container images of workloads. A change reaches all hosts
     at once, without a drain."""
 
     kubeadm: KubeadmDocuments = KubeadmDocuments()
@@ -140,7 +140,7 @@ class SealClusterSpec(ApiModel):
     """How hosts are drained, updated and removed from the cluster."""
 
     host_repair: HostRepair | None = None
-    """If set, the operator repairs dead hosts that have a bmc: it switches one off, frees its pods and volumes, and switches it on again.
+    """Node fencing. If set, the operator powers off a dead host that has a bmc, fails its pods and volumes over, and powers it on again.
     Default: dead hosts wait for a person."""
 
     deletion_policy: DeletionPolicy = DeletionPolicy.RETAIN

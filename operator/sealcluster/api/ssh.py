@@ -43,7 +43,7 @@ class HostKeys(ApiModel):
     """How host keys are verified. Verification cannot be turned off."""
 
     policy: HostKeyPolicy = HostKeyPolicy.STRICT
-    """Which host keys to accept. Strict: keys that knownHostsSecretRef lists, keys signed by a certificate authority listed there, and
+    """Which host keys to accept. Strict: keys that knownHostsSecretRef lists, keys signed by a CA listed there, and
     keys recorded earlier. TrustOnFirstUse: also the key that a new host shows on the first connection, which is then recorded. Both
     refuse a changed key."""
 

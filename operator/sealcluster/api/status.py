@@ -232,7 +232,7 @@ class PlanStep(StatusModel):
     """What must happen first. Absent if it can run now."""
 
     blocked_by: Short | None = None
-    """Gates, pods and disruption budgets that would block a drain, if it began now."""
+    """Gates, pods and PDBs that would block a drain, if it began now."""
 
 
 class PlanStatus(StatusModel):
@@ -375,7 +375,7 @@ class CertificateExpiry(StatusModel):
 
 
 class SnapshotStatus(StatusModel):
-    """Snapshot of etcd that was proven by restoring it."""
+    """Snapshot of etcd that was verified by a test restore."""
 
     name: Annotated[str, StringConstraints(max_length=300)]
     """Name of the snapshot: the host on whose disk it is, and the revision of etcd, such as m1/48213. A higher revision is newer."""
@@ -488,7 +488,7 @@ class SealClusterStatus(StatusModel):
     newer_recipes: (
         Annotated[tuple[NewerRecipe, ...], Field(max_length=64, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None
     ) = None
-    """Built-in images for which this SealCluster has a recipe that mends something."""
+    """Built-in images for which this SealCluster has a recipe that fixes something."""
 
     add_ons: Annotated[tuple[AddOnStatus, ...], Field(max_length=64, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None = None
     """State of each add-on in spec.images."""

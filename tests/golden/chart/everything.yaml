@@ -533,7 +533,7 @@ spec:
       annotations:
         description: The clusters keep running, but nothing is repaired, changed or monitored.
         runbook_url: https://docs.example/runbooks#sealclusteroperatorabsent
-        summary: No SealCluster operator is at work
+        summary: No SealCluster operator is running
       expr: absent(sealcluster_share > 0)
       for: 15m
       labels:
@@ -586,11 +586,11 @@ spec:
     -
       alert: SealClusterHostNotRepaired
       annotations:
-        description: Its repair has failed or is not allowed. status.hosts says why, and
-          what the host holds up.
+        description: Fencing or repairing it has failed or is not allowed. status.hosts
+          says why, and what the host blocks.
         runbook_url: https://docs.example/runbooks#sealclusterhostnotrepaired
-        summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} needs
-          a person
+        summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} requires
+          manual action
       expr: sealcluster_hosts{state="not_repaired"} > 0
       for: 5m
       labels:
@@ -598,8 +598,8 @@ spec:
     -
       alert: SealClusterBmcUnusable
       annotations:
-        description: They do not answer, or are not proven to be those of their hosts. status.warnings
-          says why.
+        description: They do not answer, or have not passed the check that they belong to
+          their hosts. status.warnings says why.
         runbook_url: https://docs.example/runbooks#sealclusterbmcunusable
         summary: '{{ $value }} BMCs of SealCluster {{ $labels.namespace }}/{{ $labels.name
           }} are unusable'
@@ -682,9 +682,8 @@ spec:
     -
       alert: SealClusterRecordsMissing
       annotations:
-        description: Secrets with the cluster's certificate authorities or its state record
-          are missing or damaged. The operator changes nothing on the hosts until they are
-          restored.
+        description: Secrets with the cluster's CAs or its state record are missing or damaged.
+          The operator changes nothing on the hosts until they are restored.
         runbook_url: https://docs.example/runbooks#sealclusterrecordsmissing
         summary: 'Records of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are
           missing or damaged: {{ $labels.reason }}'

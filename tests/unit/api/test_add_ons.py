@@ -29,7 +29,7 @@ def ranges(*texts):
 @pytest.mark.parametrize(
     ("entry", "field", "message"),
     [
-        ({"ref": TRAEFIK, "values": {"replica": 3}}, "values.replica", "is no value of traefik: did you mean replicas?"),
+        ({"ref": TRAEFIK, "values": {"replica": 3}}, "values.replica", "is not a value of traefik: did you mean replicas?"),
         ({"ref": LOCAL_PATH, "values": {"zzz": 3}}, "values.zzz", "choose from path, defaultClass"),
         ({"ref": TRAEFIK, "values": {"replicas": "3"}}, "values.replicas", "a whole number"),
         ({"ref": TRAEFIK, "values": {"replicas": True}}, "values.replicas", "a whole number"),

@@ -48,21 +48,21 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.PKI_MISSING: for_cluster(
         C.CONTROL_PLANE_INITIALIZED,
         TERMINAL,
-        "A Secret with the certificate authorities of a running cluster is missing. SealCluster does not create new ones, "
+        "A Secret with the CAs of a running cluster is missing. SealCluster does not create new ones, "
         "because that would break the cluster.",
         "Restore the Secret from a backup, or from /etc/kubernetes/pki on a control-plane host.",
     ),
     Reason.PKI_INVALID: for_cluster(
         C.CERTIFICATES_VALID,
         TERMINAL,
-        "A certificate authority, key or certificate request is unreadable, or they do not match, or the hosts have keys that the records lack.",
+        "A CA, key or certificate request is unreadable, or they do not match, or the hosts have keys that the records lack.",
         "Restore the Secret that the message names from a backup. `sealcluster take-over` imports keys that only the hosts have.",
     ),
     Reason.PKI_EXPIRED: for_cluster(
         C.CERTIFICATES_VALID,
         TERMINAL,
-        "A certificate authority of the cluster has expired and cannot sign certificates any more.",
-        "Check the clock. An expired authority cannot be replaced, because that needs a healthy cluster: create a new one.",
+        "A CA of the cluster has expired and cannot sign certificates any more.",
+        "Check the clock. An expired CA cannot be rotated, because that needs a healthy cluster: create a new one.",
     ),
     Reason.STATE_UNREADABLE: for_cluster(
         C.CONTROL_PLANE_INITIALIZED,
@@ -101,13 +101,13 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.NEEDS_COMMAND_LINE: for_cluster(
         C.READY,
         TERMINAL,
-        "The operator runs in this cluster, and would stop itself with what is asked. Or the command line has taken the cluster back.",
+        "The operator runs in this cluster, and the request would stop the operator. Or `sealcluster take-back` has handed control to the command line.",
         "Run the command in the message. The next command that leaves the operator working hands the cluster over again.",
     ),
     Reason.NO_OPERATOR: for_cluster(
         C.READY,
         TERMINAL,
-        "No operator holds the cluster, so nothing is observed, repaired or backed up. Only the command line and the live page report this: "
+        "No operator is managing the cluster, so nothing is observed, repaired or backed up. Only the command line and the live page report this: "
         "the object itself keeps the status that the operator wrote last.",
         "Start the operator again. For a self-managed cluster, run `sealcluster take-back`, then `sealcluster retry`.",
     ),
@@ -171,7 +171,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.QUORUM_AT_RISK: for_cluster(
         C.ETCD_HEALTHY,
         TERMINAL,
-        "The requested change of control-plane hosts would cost etcd its quorum, so it is not made.",
+        "The requested change of control-plane hosts would make etcd lose its quorum, so it is not made.",
         "Repair the unhealthy members first. The message has the numbers.",
     ),
     Reason.RESTORE_FAILED: for_cluster(
@@ -181,7 +181,7 @@ OPERATION: Mapping[Reason, Entry] = {
         "Read the message. A restore that has begun goes on once the cause is gone. A refused request waits for ten minutes, then it needs a new value.",
     ),
     Reason.SNAPSHOT_FAILED: housekeeping(
-        "A snapshot of etcd could not be taken, or it could not be restored on trial. Older snapshots stay.",
+        "A snapshot of etcd could not be taken, or its test restore failed. Older snapshots stay.",
         worded("Read the message. If the disk is full, free space on the host that it names.{}", RETRIES),
     ),
     Reason.BACKUP_FAILED: housekeeping(
@@ -235,7 +235,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.WORKERS_READY,
         TERMINAL,
         "Pods could not be evicted in time.",
-        "Change the disruption budget or the pod that the message names, or increase spec.rollout.drain.timeout.",
+        "Change the PDB or the pod that the message names, or increase spec.rollout.drain.timeout.",
     ),
     Reason.GATE_CLOSED: for_host(
         C.WORKERS_READY,
@@ -247,21 +247,21 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.DATA_NEEDS_ACKNOWLEDGEMENT: for_host(
         C.WORKERS_READY,
         TERMINAL,
-        "A host is to be removed, renamed or given another role, and claims have their data only there. Nothing has been changed on it.",
-        "Move the data and delete the claims, or put the host's entry in spec.hosts back. To go on and leave the data on its disk, use the "
+        "A host is to be removed, renamed or given another role, and it holds the only copy of a PVC's data. Nothing has been changed on it.",
+        "Move the data and delete the PVCs, or put the host's entry in spec.hosts back. To go on and leave the data on its disk, use the "
         "command in the message.",
     ),
     Reason.DATA_IN_THE_WAY: for_host(
         C.WORKERS_READY,
         TERMINAL,
         "A PersistentVolume lies in a directory that the cleaning of its host would delete, such as /var/lib/kubelet.",
-        "Copy the data to another place, then delete the claim and the PersistentVolume.",
+        "Copy the data to another place, then delete the PVC and the PersistentVolume.",
     ),
     Reason.ENDPOINT_UNREACHABLE: for_cluster(
         C.ENDPOINT_REACHABLE,
         DEGRADED,
-        "No API server serves a request, a worker cannot reach the control plane through its load balancer, or the control plane cannot have "
-        "spec.endpoint.address.",
+        "No API server serves a request, a worker cannot reach the control plane through its load balancer, or the control plane cannot bring up "
+        "its VIP (spec.endpoint.address).",
         "Check the API server or the load balancer's static pod on the host that the message names, or choose an unused spec.endpoint.address in a "
         "network of all control-plane hosts.",
     ),
@@ -274,7 +274,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.ADD_ON_NEEDS_CONSENT: for_cluster(
         C.GUESTS_APPLIED,
         TERMINAL,
-        "The change of an add-on would cost data, take over what belongs to somebody else, or uninstall a chart with delete hooks.",
+        "The change of an add-on would delete data, take over what belongs to somebody else, or uninstall a chart with delete hooks.",
         "Read the whole change with `sealcluster plan` or `sealcluster logs`. Undo the edit, or agree as the message says.",
     ),
     Reason.ADD_ON_FAILED: for_cluster(

@@ -47,13 +47,13 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.HOST_IN_MAINTENANCE: for_cluster(
         C.STALLED,
         TERMINAL,
-        "The rotation of the CAs or of the encryption key needs a host that is in maintenance or was switched off. The former keys still work.",
-        "End the maintenance, switch the host on, or remove it from spec.hosts. The rotation then continues.",
+        "The rotation of the CAs or of the encryption key needs a host that is in maintenance or was powered off. The old keys still work.",
+        "End the maintenance, power the host on, or remove it from spec.hosts. The rotation then continues.",
     ),
     Reason.AWAITING_APPROVAL: for_cluster(
         C.RECONCILING,
         AWAITED,
-        "Hosts have to be updated, and spec.rollout.approval is Manual. Or the certificate authorities were replaced, and the former ones are still "
+        "Hosts have to be updated, and spec.rollout.approval is Manual. Or the CAs were rotated, and the old ones are still "
         "accepted. Nothing is changed until a person approves it.",
         "Look at the plan, then run the command in the message. For updates, you can also set spec.rollout.approval to Automatic.",
     ),
@@ -105,7 +105,7 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.SPEC_VALID,
         TERMINAL,
         "The root file system image has a Kubernetes version that the running cluster cannot change to: an older one to which it cannot roll back, or one "
-        "several minor versions ahead without images of the versions in between. Or its programs refuse a flag or a feature gate of the cluster.",
+        "several minor versions ahead without images of the versions in between. Or its binaries refuse a flag or a feature gate of the cluster.",
         "The message names the versions that are missing or possible, or the flags. Nothing has been changed on the hosts.",
     ),
     Reason.IMMUTABLE_FIELD: for_cluster(
@@ -170,16 +170,16 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.HOST_NOT_REPAIRED: for_host(
         C.HOSTS_REACHABLE,
         TERMINAL,
-        "A host has not returned after it was switched on, or spec.hostRepair is not allowed to switch it. The message says which.",
-        "Look at the machine and at its BMC. `sealcluster power cycle` tries again, and `sealcluster power is-off` frees the pods of a host "
+        "A host has not returned after it was powered on, or spec.hostRepair is not allowed to fence it. The message says which.",
+        "Look at the machine and at its BMC. `sealcluster power cycle` tries again, and `sealcluster power is-off` fails over the pods of a host "
         "that you have seen to be off.",
     ),
     Reason.BMC_UNAVAILABLE: for_host(
         C.HOSTS_REACHABLE,
         TRANSIENT,
-        "The BMC of a host does not answer, refuses the login, or has not carried out an order. While it is only being checked, that is a "
+        "The BMC of a host does not answer, refuses the login, or has not carried out a power command. While it is only being checked, that is a "
         "warning and changes no condition.",
-        "Check the host's entry bmc, its Secret, and that the account may switch the power. `sealcluster power status` asks the BMC.",
+        "Check the host's entry bmc, its Secret, and that the account may control the power. `sealcluster power status` asks the BMC.",
     ),
     Reason.LOST_HOST_NEEDS_ACKNOWLEDGEMENT: for_host(
         C.HOSTS_REACHABLE,
@@ -199,7 +199,7 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.CLOCK_SKEW: for_host(
         C.PREFLIGHT_PASSED,
         TERMINAL,
-        "The host's clock differs too much from the clocks of the other hosts, or from that of the computer that runs SealCluster.",
+        "The host's clock differs too much from the clocks of the other hosts, or from that of the machine that runs SealCluster.",
         "Set the clock, and run a time service such as chrony.",
     ),
     Reason.DUPLICATE_HOSTNAME: for_cluster(
@@ -270,7 +270,7 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.UNSUPPORTED_IMAGE: for_cluster(
         C.IMAGE_AVAILABLE,
         TERMINAL,
-        "An image is not a cluster image in the format of sealos with containerd, or it calls the program sealos. "
+        "An image is not a cluster image in the format of sealos with containerd, or it calls the sealos binary. "
         "Or no image, or more than one, has a root file system.",
         "Use a supported image. The message says what is unsupported.",
     ),

@@ -30,9 +30,7 @@ def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
             if address == spec.endpoint.address:
                 yield FieldError("spec.endpoint.address", f"{address} is the address of host {host.name}: choose an unused address")
             if vip_is_ours and address == spec.endpoint.vip:
-                yield FieldError(
-                    f"{path}.{field}", f"{address} of host {host.name} is also spec.endpoint.vip: choose another virtual address"
-                )
+                yield FieldError(f"{path}.{field}", f"{address} of host {host.name} is also spec.endpoint.vip: choose another VIP")
         if host.node_ipv6 and not spec.network.dual_stack:
             yield FieldError(f"{path}.nodeIPv6", "needs dual stack: set spec.network.podSubnetIPv6 and serviceSubnetIPv6, or remove it")
         if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see rules/preflight/checks.py

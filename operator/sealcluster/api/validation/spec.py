@@ -135,7 +135,7 @@ def _is_every_address(bind_address: str) -> bool:
 def _certificate_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     certificates = spec.certificates
     if duration(certificates.validity) > duration(certificates.ca_validity):
-        yield FieldError("spec.certificates.validity", "is longer than caValidity: a certificate cannot outlive its certificate authority")
+        yield FieldError("spec.certificates.validity", "is longer than caValidity: a certificate cannot outlive its CA")
     yield from certificate_name_errors(certificates.extra_sans, "spec.certificates.extraSANs")
 
 

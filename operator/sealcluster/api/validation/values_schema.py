@@ -68,7 +68,7 @@ class _Validator:
             if own is False:
                 nearest = difflib.get_close_matches(str(key), list(known), 1, cutoff=0.4)
                 hint = f"did you mean {nearest[0]}?" if nearest else f"choose from {', '.join(known)}"
-                yield FieldError(f"{path}.{key}", f"is no value of {self.owner}: {hint}")
+                yield FieldError(f"{path}.{key}", f"is not a value of {self.owner}: {hint}")
             elif own is not True:
                 yield from self.errors(value, own, f"{path}.{key}")
 
