@@ -213,7 +213,7 @@ def read_kubeconfig(path: Path) -> dict[str, Any]:
     """Returns the content of a kubeconfig file. Raises TerminalError."""
     documents = read_documents(path, "the kubeconfig") or [{}]
     if not isinstance(documents[0], dict):
-        raise unreadable(path, "the kubeconfig", "it is no kubeconfig")
+        raise unreadable(path, "the kubeconfig", "it is not a kubeconfig")
     return documents[0]
 
 

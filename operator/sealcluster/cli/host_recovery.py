@@ -144,7 +144,7 @@ async def _read(context: Context, source: _Source) -> _Found:
         facts = await port.facts(_QUERY)
         if facts.owner is None or not lost_records.is_member(facts):
             remedy = "name a control-plane host of the cluster; for a cluster of another tool, use `sealcluster adopt`"
-            raise refusal(why=f"{address} is no member of a cluster of SealCluster", remedy=remedy)
+            raise refusal(why=f"{address} is not a member of a cluster that SealCluster manages", remedy=remedy)
         files = await port.read_files([*KEY_FILES, RECORDS_COPY], facts.owner.cluster_id)
         pki = lost_records.keys_in(files, "", ports.certs.succeeds)
         ports.certs.verify(pki)
@@ -195,7 +195,7 @@ async def _observed(port: HostPort, host: Host) -> HostView:
     try:
         facts = await port.facts(_QUERY)
     except SealError as error:
-        print_message(f"warning: {host.name} is put on record unseen: {error.message}")
+        print_message(f"warning: {host.name} is recorded although it could not be observed: {error.message}")
         return HostView(str(host.name), host)
     return HostView(str(host.name), host, facts=facts, host_key=port.host_key)
 

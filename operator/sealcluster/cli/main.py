@@ -20,7 +20,7 @@ GROUPS = {
         "edit": "Edit the manifest, see the plan, and apply it.",
         "upgrade": "Find newer versions, see the plan, and apply it.",
         "retry": "Resume with the manifest that was applied last.",
-        "adopt": "Take over a cluster of kubeadm or sealos.",
+        "adopt": "Adopt a cluster made by kubeadm or sealos.",
         "pivot": "Hand a cluster over to an operator.",
         "take-back": "Take a self-managed cluster back from its operator.",
         "delete": "Clean and release the hosts, or leave them running.",
@@ -43,11 +43,11 @@ GROUPS = {
         "exec": "Run a command as root on the hosts.",
     },
     "Renew keys": {
-        "rotate-authorities": "Replace a cluster's certificate authorities.",
+        "rotate-authorities": "Rotate a cluster's CAs.",
         "rotate-encryption-key": "Encrypt the cluster's Secrets with a new key.",
     },
     "Back up and recover": {
-        "power": "Switch hosts, or free the pods of one that is off.",
+        "power": "Control host power, or fence a dead host.",
         "snapshots": "List or take snapshots of etcd.",
         "restore": "Restore etcd from a snapshot.",
         "recover": "Bring back lost records from a backup or from a host.",

@@ -101,7 +101,7 @@ class RegistryOptions:
         list[str] | None, typer.Option(metavar="HOST:PORT", help="Use plain HTTP for this registry. Repeatable.")
     ] = None
     registry_ca: Annotated[
-        Path | None, typer.Option(metavar="FILE", dir_okay=False, help="PEM file with certificate authorities to trust for registries.")
+        Path | None, typer.Option(metavar="FILE", dir_okay=False, help="PEM file with CA certificates to trust for registries.")
     ] = None
     mirror: Annotated[
         list[str] | None,
@@ -189,7 +189,7 @@ AcknowledgeData = Annotated[
     list[str] | None,
     typer.Option(
         metavar="HOST",
-        help="Let this host leave although claims have their data only there. The data stay on its disk. "
+        help="Let this host leave although it holds the only copy of a PVC's data. The data stay on its disk. "
         "With add-on/NAME@DIGEST from a message, let that change of an add-on cost the listed data. Repeatable.",
     ),
 ]

@@ -47,7 +47,7 @@ def issue(cluster: str, admin_kubeconfig: str, pki: PKI | None, login: Login, no
     """Returns a kubeconfig with a new certificate, for the server of the admin kubeconfig. Says when it expires."""
     if pki is None:
         raise TerminalError(
-            f"issuing a certificate: the certificate authorities of {cluster} are missing",
+            f"issuing a certificate: the CAs of {cluster} are missing",
             reason=Reason.PKI_MISSING,
             remedy="restore them from a backup",
         )

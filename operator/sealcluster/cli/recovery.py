@@ -74,7 +74,7 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
     if state is not None and state.cluster_id != found.state.cluster_id:
         raise _exists(records, "holds the records of another cluster")
     if pki is not None and replace(pki, encryption=found.pki.encryption) != found.pki:
-        raise _exists(records, "holds the certificate authorities of another cluster")
+        raise _exists(records, "holds the CAs of another cluster")
     if records.last_applied() is not None or (database is not None and state not in (None, wanted)):
         raise _exists(records, "still holds the records of this cluster")
     with cluster_lock.hold(records.directory, "recover"):

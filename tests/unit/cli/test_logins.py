@@ -83,7 +83,7 @@ def test_the_command_signs_with_the_authority_of_the_cluster(cli, managed):
 
 
 def test_missing_authorities_are_named():
-    with pytest.raises(TerminalError, match="certificate authorities of demo are missing"):
+    with pytest.raises(TerminalError, match="CAs of demo are missing"):
         issue("demo", "", None, requested_login("ann", [], "1h"), NOW)
 
 

@@ -125,7 +125,7 @@ def test_a_manifest_from_memory_changes_nothing_until_it_is_right_and_a_silent_h
     file = cli.folder / "right.yaml"
     file.write_text(yaml.safe_dump(manifest))
     cli.environment.model.network.cut.add("b")
-    assert "default-w1 is put on record unseen" in recover(cli, "-f", str(file), "--timeout", "2m").err
+    assert "default-w1 is recorded although it could not be observed" in recover(cli, "-f", str(file), "--timeout", "2m").err
     cli.environment.model.network.cut.clear()
     assert cli("retry").code == 0
     assert record(cli).inventory["default-w1"].machine_id == machines["b"].machine_id
@@ -146,7 +146,7 @@ def test_what_cannot_be_a_source_is_refused_and_nothing_is_stored(cli):
         (("--from-host", "10.0.0.11", "-n", "clusters"), "sealcluster pivot"),
         (("--from-host", "10.0.0.11-10.0.0.12", *login), "takes one address"),
         (("--from-host", "10.0.0.12", *login), "name another control-plane host"),
-        (("--from-host", "10.0.0.13", *login), "is no member of a cluster"),
+        (("--from-host", "10.0.0.13", *login), "is not a member of a cluster"),
         (("--from-host", "10.0.0.11", *login), "pass --yes"),
     ):
         done = cli("recover", *words)

@@ -111,7 +111,7 @@ def test_status_and_plan_show_what_the_operators_newer_recipe_mends(plane):
         server.request("PATCH", path, doing="writing status", content_type="application/merge-patch+json", body=change)
     )
     for command in ("status", "plan"):
-        assert "recipe 9 of the image kubernetes mends:\n  - a fault\n" in plane(command, "-n", "clusters").out
+        assert "recipe 9 of the image kubernetes fixes:\n  - a fault\n" in plane(command, "-n", "clusters").out
     done = plane("plan", "-n", "clusters", "--exit-code", "-o", "json")
     assert (done.code, json.loads(done.out)["newerRecipes"]) == (0, newer)
 

@@ -178,7 +178,7 @@ TABLE = [
     ("retry --timeout 30m -o json", works('"phase": "Ready"')),
     ("retry -o json", works('"phase": "Ready"'), IGNORED, works('"phase": "Ready"')),
     ("retry --password-file {folder}/password", READY, IGNORED, READY),
-    ("retry --insecure-registry 10.0.0.5:5000", READY, IGNORED, works("hold for this computer")),
+    ("retry --insecure-registry 10.0.0.5:5000", READY, IGNORED, works("apply to this workstation")),
     ("retry --acknowledge-lost default-m1=x", refused("reading --acknowledge-lost default-m1=x")),
     ("take-over --yes", refused("no host that answers has newer")),
     ("rotate-encryption-key --timeout 1h", READY),

@@ -46,7 +46,7 @@ def delete(
     --reset cleans every host, checks that it is clean and releases it, then deletes all records. An adopted cluster keeps running: only
     the adoption is undone.
 
-    --retain leaves the cluster running and keeps its state record and certificate authorities. To manage the cluster again, apply its manifest.
+    --retain leaves the cluster running and keeps its state record and CAs. To manage the cluster again, apply its manifest.
     """
     context = make_context(ctx, common)
     manager = recorded_manager(context, cluster)

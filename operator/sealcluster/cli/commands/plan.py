@@ -34,7 +34,7 @@ def plan(
     """Show what SealCluster would do on each host, and what each step waits for. Connects to the hosts but changes nothing.
 
     With -f, shows what `apply` of that manifest would do, else the remaining steps of an existing cluster.
-    For a cluster of an outside operator, -f observes from this computer, with the Secrets in the management cluster.
+    For a cluster of an outside operator, -f observes from this workstation, with the Secrets in the management cluster.
     """
     manager, request = manager_and_request(make_context(ctx, common), management, cluster, file, (login, registries))
     found = manager.plan(request, login, registries)

@@ -55,9 +55,9 @@ def status(
     hosts: Annotated[list[str] | None, typer.Argument(metavar="[HOST]...", help="Default: all hosts with a BMC.")] = None,
     cluster: ClusterOption = None,
 ) -> None:
-    """Ask BMCs whether their hosts are on. This computer connects to them, whoever manages the cluster.
+    """Ask BMCs whether their hosts are on. This workstation connects to them, whoever manages the cluster.
 
-    Exits with code 1 if a BMC does not answer, or is not proven to be that of its host.
+    Exits with code 1 if a BMC does not answer, or has not passed the check that it belongs to its host.
     """
     context = make_context(ctx, common)
     manager = manager_of(context, management, cluster)
@@ -104,11 +104,11 @@ def _ask(manager: Manager, verb: Cause, hosts: list[str], wait: WaitOptions, eff
         raise invalid_spec("selecting hosts: a name is empty", "name the host")
     names = tuple(str(host.name) for host in select_hosts(manager.cluster(), hosts=",".join(hosts)))
     if len(names) > 1 and verb is not Cause.IS_OFF:
-        raise invalid_spec(f"selecting hosts: power {verb} takes one host, not {len(names)}", "switch one after the other")
+        raise invalid_spec(f"selecting hosts: power {verb} takes one host, not {len(names)}", "run the command once for each host")
     if manager.cluster().spec.paused:
         raise invalid_spec(f"asking for power {verb}: {manager.name} is paused", "set spec.paused to false first")
     listed = ", ".join(names)
-    what = f"free the pods of {listed} in" if verb is Cause.IS_OFF else f"power {verb} {listed} of"
+    what = f"fail over the pods of {listed} in" if verb is Cause.IS_OFF else f"power {verb} {listed} of"
     if effect:
         confirm(what, manager.name, effect, yes=yes)
     value = f"{PowerRequest(verb, names)}@{manager.context.timestamp()}-{secrets.token_hex(2)}"
@@ -123,7 +123,7 @@ def on(
     common: CommonOptions,
     cluster: ClusterOption = None,
 ) -> None:
-    """Switch a host on through its BMC, and take it back."""
+    """Power a host on through its BMC, and return it to service."""
     _ask(manager_of(make_context(ctx, common), management, cluster), Cause.ON, [host], wait)
 
 
@@ -136,7 +136,7 @@ def off(
     cluster: ClusterOption = None,
     yes: Yes = False,
 ) -> None:
-    """Cut the power of a host. One that works is drained first; the pods of a dead one are freed afterwards."""
+    """Power a host off. A working host is drained first. A dead host is fenced: its pods fail over once it is off."""
     effect = "its power is cut without a shutdown, and stays off"
     _ask(manager_of(make_context(ctx, common), management, cluster), Cause.OFF, [host], wait, effect, yes=yes)
 
@@ -150,7 +150,7 @@ def cycle(
     cluster: ClusterOption = None,
     yes: Yes = False,
 ) -> None:
-    """Cut the power of a host as `off` does, then switch it on and take it back."""
+    """Power a host off as `off` does, then power it on and return it to service."""
     effect = "its power is cut without a shutdown"
     _ask(manager_of(make_context(ctx, common), management, cluster), Cause.CYCLE, [host], wait, effect, yes=yes)
 
@@ -164,7 +164,7 @@ def is_off(
     cluster: ClusterOption = None,
     yes: Yes = False,
 ) -> None:
-    """Say that hosts are off, so that their pods and volumes are freed. It needs no BMC, and is refused for a host that answers.
+    """Confirm that hosts are off, so that their pods and volumes fail over. It needs no BMC, and is refused for a host that answers.
 
     The hosts stay in the cluster, and return by themselves when they boot.
     """
@@ -174,10 +174,10 @@ def is_off(
 
 _SUMMARIES: dict[Callable[..., None], str] = {
     status: "Ask BMCs whether their hosts are on.",
-    on: "Switch a host on.",
-    off: "Drain a host, and cut its power.",
-    cycle: "Switch a host off and on.",
-    is_off: "Free the pods of hosts that are off.",
+    on: "Power a host on.",
+    off: "Drain or fence a host, and power it off.",
+    cycle: "Power a host off and on.",
+    is_off: "Fail over the pods of powered-off hosts.",
 }
 group = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 for _command, _summary in _SUMMARIES.items():

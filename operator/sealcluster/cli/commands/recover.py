@@ -33,7 +33,7 @@ def recover(
         ),
     ] = None,
     identity: Annotated[
-        Path | None, typer.Option("--identity", metavar="FILE", dir_okay=False, help="File with your private key of age.")
+        Path | None, typer.Option("--identity", metavar="FILE", dir_okay=False, help="File with your age private key.")
     ] = None,
     signed_by: Annotated[
         Path | None,
@@ -70,8 +70,8 @@ def recover(
     --from-host needs no backup. It writes the records to the state directory, and then resumes as `retry` does.
 
     With a backup, the hosts and everything that runs on them stay as they are. With --kubeconfig, --context or -n, writes the records
-    to a management cluster. For s3://…, set AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If its certificate authority is
-    your own, set SSL_CERT_FILE too.
+    to a management cluster. For s3://…, set AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If the store has
+    a private CA, set SSL_CERT_FILE too.
     """
     context = make_context(ctx, common)
     if from_host is not None:
@@ -138,7 +138,7 @@ def _from_backup(
         else:
             effect = (
                 f"changes of its spec and hosts since {taken} are missing in the records; "
-                "if there are any, nothing changes on the hosts until you take the cluster over"
+                "if there are any, nothing changes on the hosts until you run `sealcluster take-over`"
             )
         confirm("recover", manifest.cluster, effect, yes=yes)
         if management.given:

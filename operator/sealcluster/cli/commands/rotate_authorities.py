@@ -14,7 +14,7 @@ from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
 from sealcluster.core.requests import UNLESS_RUNNING
 
-REFUSED = "API servers will refuse every kubeconfig that was copied before its certificate authorities were replaced"
+REFUSED = "API servers will refuse every kubeconfig that was copied before its CAs were rotated"
 
 
 def rotate_authorities(
@@ -24,13 +24,13 @@ def rotate_authorities(
     common: CommonOptions,
     cluster: ClusterArgument = None,
     retire: Annotated[
-        bool, typer.Option("--retire", help="Stop accepting the former authorities as soon as every host has new certificates.")
+        bool, typer.Option("--retire", help="Stop accepting the old CAs as soon as every host has new certificates.")
     ] = False,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")] = False,
 ) -> None:
-    """Replace the cluster's certificate authorities, for example because a key has leaked.
+    """Rotate the cluster's CAs, for example because a key has leaked.
 
-    The former ones stay accepted, so that people and tools can get the new kubeconfig. To end that, run the command again with --retire.
+    The old ones stay accepted, so that people and tools can get the new kubeconfig. To end that, run the command again with --retire.
     """
     context = make_context(ctx, common)
     manager = manager_of(context, management, cluster)
@@ -38,6 +38,6 @@ def rotate_authorities(
     # Only the state record tells whether a replacement is under way: annotations may be missing, or older than it.
     annotations = {ROTATE_AUTHORITIES_ANNOTATION: context.timestamp() + UNLESS_RUNNING}
     if retire:
-        confirm("retire the former certificate authorities of", manager.name, REFUSED, yes=yes)
+        confirm("retire the old CAs of", manager.name, REFUSED, yes=yes)
         annotations[RETIRE_AUTHORITIES_ANNOTATION] = annotations[ROTATE_AUTHORITIES_ANNOTATION]
-    manager.request(Wish("rotate-authorities", annotations, "replace the certificate authorities of {}"), wait)
+    manager.request(Wish("rotate-authorities", annotations, "rotate the CAs of {}"), wait)

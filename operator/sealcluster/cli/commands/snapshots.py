@@ -34,7 +34,7 @@ def snapshots(
 ) -> None:
     """List the snapshots of etcd on the control-plane hosts and the backups in the S3 store, the newest first.
 
-    Each snapshot was restored on trial when it was taken.
+    Each snapshot was verified by a test restore when it was taken.
 
     With --take and a management cluster, asks the operator to take new ones, and does not wait for them.
     """

@@ -39,7 +39,7 @@ def status(
 
     Without a name, lists the clusters if there are several.
 
-    With --exit-code, for one cluster: 0 if Ready, 4 if not yet, 3 if you must fix something or no operator holds it.
+    With --exit-code, for one cluster: 0 if Ready, 4 if not yet, 3 if you must fix something or its operator is not running.
     """
     context = make_context(ctx, common)
     if watch and output.format is not Format.TEXT:

@@ -30,7 +30,7 @@ def take_over(
     """Manage a cluster with these records, although its hosts have seen newer ones or another manager.
 
     Imports the keys that only the hosts have, then applies the spec. Apply the newest manifest first: an older one
-    takes settings back and joins machines that were released. `sealcluster plan` shows what will happen.
+    rolls settings back and joins machines that were released. `sealcluster plan` shows what will happen.
     """
     manager = manager_of(make_context(ctx, common), management, cluster)
     manager.require_changeable("taking over")

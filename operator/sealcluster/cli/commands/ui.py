@@ -36,7 +36,7 @@ def ui(
     """Show all clusters in a browser, until interrupted. Changes nothing. Of the hosts, it asks only the API servers of self-managed clusters.
 
     `kubectl seal ui` shows the SealClusters of a management cluster that your kubeconfig may read. The address contains a secret, so that other users
-    of this computer see nothing.
+    of this workstation see nothing.
     """
     context = make_context(ctx, common)
     try:

@@ -89,7 +89,7 @@ def change_images(path: Path, changes: yaml_edit.Changes, cluster: int = 0) -> N
     fields = (f"spec.images[{place}].{name} to {value}" for place, named in changes.items() for name, value in named.items())
     by_hand = f"set {', '.join(fields)} yourself"
     if not file.is_file() or not os.access(file, os.W_OK):
-        raise invalid_spec(f"changing {path}: it is no file that you may write", by_hand)
+        raise invalid_spec(f"changing {path}: it is not a file that you may write", by_hand)
     try:
         _write(file, yaml_edit.with_images_changed(file.read_bytes(), changes, cluster))
     except ValueError as error:
@@ -190,9 +190,7 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
         raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
     data = decoded | _texts(document, plain, source)
     if document["kind"] == "Secret" and IDENTITY in data:
-        raise invalid_spec(
-            f"reading {source}: a manifest cannot name files of this computer", f"remove the key {IDENTITY}, and pass --key FILE"
-        )
+        raise invalid_spec(f"reading {source}: a manifest cannot name local files", f"remove the key {IDENTITY}, and pass --key FILE")
     return data
 
 

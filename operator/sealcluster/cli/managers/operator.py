@@ -132,7 +132,7 @@ class RemoteOperator:
             print_message(text)
             return 0 if is_done else errors.BLOCKED
         if is_ready(shown.status) and POWER_ANNOTATION in asked:
-            print_message("another request to switch a host has taken the place of this one", goes_on)
+            print_message("another power request has replaced this one", goes_on)
             return errors.BLOCKED
         if is_ready(shown.status):
             count = len(shown.hosts)

@@ -85,7 +85,7 @@ class OwnOperator(LocalManager):
             super().apply(command, request, wait, output, stored, data)
             return
         if request.registries != RegistryOptions() and request.cluster.spec.image(OPERATOR) == self.cluster().spec.image(OPERATOR):
-            print_message("note: the options for registries hold for this computer; the operator has its own in the values of its entry")
+            print_message("note: the options for registries apply to this workstation; the operator has its own in the values of its entry")
         request = request_for_operator(self.context, self.records, request, data)
         asked = changes.change(self.context, self.records, request, wait, stored)
         raise typer.Exit(self._operator.follow(asked, wait.timeout_seconds, output))

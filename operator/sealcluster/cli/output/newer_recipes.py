@@ -11,6 +11,6 @@ def recipe_lines(recipes: Iterable[NewerRecipe]) -> list[str]:
     """Returns a paragraph for each image."""
     found = []
     for newer in recipes:
-        found += ["", f"recipe {newer.recipe} of the image {newer.image} mends:", *(f"  - {text}" for text in newer.mends)]
+        found += ["", f"recipe {newer.recipe} of the image {newer.image} fixes:", *(f"  - {text}" for text in newer.mends)]
         found.append(f"  to take it, set `recipe: {newer.recipe}` for this image in spec.images, which updates the hosts")
     return found

@@ -178,7 +178,7 @@ class LocalManagement:
         absent = [str(folder / name) for name, data in found.items() if data is None]
         if absent:
             raise TerminalError(
-                f"reading the certificate authorities: {', '.join(absent)} {'does' if len(absent) == 1 else 'do'} not exist",
+                f"reading the CAs: {', '.join(absent)} {'does' if len(absent) == 1 else 'do'} not exist",
                 reason=Reason.PKI_MISSING,
                 remedy="restore the files from a backup, or from /etc/kubernetes/pki on a control-plane host",
             )
