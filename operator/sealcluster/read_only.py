@@ -52,11 +52,11 @@ class ReadOnlyManagement:
 
     async def create_pki(self, pki: PKI) -> None:
         """Refuses."""
-        raise _read_only("certificate authorities")
+        raise _read_only("CAs")
 
     async def replace_pki(self, pki: PKI) -> None:
         """Refuses."""
-        raise _read_only("certificate authorities")
+        raise _read_only("CAs")
 
     async def replace_encryption(self, former: str, new: str) -> None:
         """Refuses."""

@@ -101,7 +101,7 @@ HOSTS = {
     ),
     "KubeKey": ForeignHost(
         {DROP_IN: drop_in("--node-ip=192.168.7.21 --hostname-override=w1", "/usr/local/bin/kubelet"), CONTAINERD: _MIRROR},
-        {"containerd/registry.mirrors.docker.io.endpoint": ("copy the mirror", _MIRROR_FILE), "ports/6443": ("stop that program", {})},
+        {"containerd/registry.mirrors.docker.io.endpoint": ("copy the mirror", _MIRROR_FILE), "ports/6443": ("stop that process", {})},
         ("--node-ip=192.168.7.21", "--hostname-override=w1"),
         listens=frozenset({6443}),
     ),

@@ -39,7 +39,7 @@ def parse_recipients(keys: Sequence[str]) -> list[pyrage.x25519.Recipient]:
             found.append(pyrage.x25519.Recipient.from_str(key))
         except pyrage.RecipientError as error:
             raise TerminalError(
-                f"encrypting a backup: {key} is not a public key of age",
+                f"encrypting a backup: {key} is not an age public key",
                 reason=Reason.BACKUP_FAILED,
                 remedy="correct spec.etcd.backup.recipients",
             ) from error
@@ -198,10 +198,10 @@ def read_identities(path: Path) -> list[pyrage.x25519.Identity]:
         raise TerminalError(f"{doing}: {getattr(error, 'strerror', None) or error}", reason=Reason.INVALID_SPEC) from None
     except pyrage.IdentityError:  # its message may quote the key
         raise TerminalError(
-            f"{doing}: it holds a line that is no private key of age (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC
+            f"{doing}: it holds a line that is not an age private key (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC
         ) from None
     if not found:
-        raise TerminalError(f"{doing}: it holds no private key of age (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC)
+        raise TerminalError(f"{doing}: it holds no age private key (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC)
     return found
 
 

@@ -116,7 +116,7 @@ def download(url: str, target: Path) -> str:
     Server and credentials come from the environment variables that AWS' own tools use.
     """
     bucket, path = urlsplit(url).netloc, urlsplit(url).path.strip("/")
-    with _explained(f"downloading {url}", trust="set SSL_CERT_FILE to a PEM file with its certificate authority"):
+    with _explained(f"downloading {url}", trust="set SSL_CERT_FILE to a PEM file with its CA certificate"):
         store = S3Store(
             bucket,
             client_options={"allow_http": True, "connect_timeout": CONNECT, "read_timeout": REQUEST, "timeout": DOWNLOAD},
@@ -172,7 +172,7 @@ async def _check_endpoint(target: BackupTarget) -> None:
 
 
 @contextmanager
-def _explained(doing: str, trust: str = "name its certificate authority in spec.etcd.backup.caSecretRef") -> Iterator[None]:
+def _explained(doing: str, trust: str = "name its CA certificate in spec.etcd.backup.caSecretRef") -> Iterator[None]:
     """Turns errors of the store into ours. `trust`: the remedy if the store's certificate is not trusted."""
     try:
         yield

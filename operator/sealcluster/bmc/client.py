@@ -112,7 +112,7 @@ class Client:
         if response.status == 401:
             remedy = "correct the user name and the password in the BMC's Secret, and check that the account is not locked"
             return failure(self.target, f"it has refused the login: {said}", remedy, LoginRefused)
-        right = "read the systems" if response.method == "GET" else "switch the power"
+        right = "read the systems" if response.method == "GET" else "control the power"
         remedy = "unless the BMC names another cause, give the account this right, and check that it need not change its password first"
         return failure(self.target, f"the account may not {right}: {said}", remedy, TerminalError)
 

@@ -101,7 +101,7 @@ class BmcConnector(aiohttp.TCPConnector):
 
 def _tls_context(target: BmcTarget) -> ssl.SSLContext:
     """Return settings that trust only the target's authorities. Without any, the fingerprint decides after the handshake."""
-    remedy = "give the host's entry bmc a certificate authority in PEM format, or a fingerprint"
+    remedy = "give the host's entry bmc a CA certificate in PEM format, or a fingerprint"
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     if target.legacy_ciphers:
         context.set_ciphers("HIGH:!aNULL:!PSK:!SRP:@SECLEVEL=1")
@@ -110,7 +110,7 @@ def _tls_context(target: BmcTarget) -> ssl.SSLContext:
         try:
             context.load_verify_locations(cadata=target.ca)
         except (ssl.SSLError, ValueError, TypeError) as error:
-            raise failure(target, "its certificate authority is not a certificate", remedy, TerminalError) from error
+            raise failure(target, "the CA given for it is not a certificate", remedy, TerminalError) from error
     elif target.fingerprint:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
@@ -123,7 +123,7 @@ def _not_connected(target: BmcTarget, error: BaseException) -> SealError:
     if isinstance(error, LocalAddressBlocked):
         return failure(target, "the operator connects to no local or link-local address", CHECK_ENTRY, TerminalError)
     if isinstance(error, ssl.SSLCertVerificationError):
-        remedy = "name the authority that signed it and an address that it is valid for, or its fingerprint, in the host's entry bmc"
+        remedy = "name the CA that signed it and an address that it is valid for, or its fingerprint, in the host's entry bmc"
         return failure(target, f"its certificate is not trusted: {error.verify_message}", remedy, TerminalError)
     if isinstance(error, ssl.SSLError) and str(error.reason).endswith(_CIPHER_ERRORS):
         remedy = "update its firmware, or enable newer ciphers in it" if target.legacy_ciphers else _TRY_LEGACY

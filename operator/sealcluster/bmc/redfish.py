@@ -52,7 +52,7 @@ class RedfishBmcs:
             document = await client.read(system.path)
             present = _system(client, system.path, document)
             if (present.uuid, present.serial) != (system.uuid, system.serial):
-                raise failure(target, f"{client.quoted(system.path)} has become another computer, so nothing was switched")
+                raise failure(target, f"{client.quoted(system.path)} is now a different machine, so no power command was sent")
             action = field_at(document, "Actions", "#ComputerSystem.Reset")
             reset = _reset_type(power, field_at(action, "ResetType@Redfish.AllowableValues"))
             answer = await client.send("POST", client.path(field_at(action, "target"), "the reset action"), {"ResetType": reset})

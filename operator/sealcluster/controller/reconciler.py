@@ -277,7 +277,7 @@ class Reconciler:
         record, _ = await self._management.load_state() if known is not None else (None, "")
         if known is None or record is None or record.fence <= known.fence or record.holder == self._instance:
             return True
-        self._superseded(f"another operator ({record.holder}) took this cluster over with fencing number {record.fence}")
+        self._superseded(f"another operator ({record.holder}) now manages this cluster, with fencing number {record.fence}")
         return False
 
     def _superseded(self, message: str) -> None:
@@ -286,7 +286,7 @@ class Reconciler:
             return
         self._fenced = True
         self._changed.set()
-        message = f"{message}; this one takes it over again after {STAND_BY_SECONDS / 60:g} minutes without a change by the other one"
+        message = f"{message}; this one resumes after {STAND_BY_SECONDS / 60:g} minutes without a change by the other one"
         log.warning("%s", message, extra=self._log_fields)
         self._status.superseded(message)
         if self.report is not None:
@@ -301,7 +301,7 @@ class Reconciler:
         while (now := await self._traces()) is None or now != before:
             before = now
             await self._adapters.clock.sleep(STAND_BY_SECONDS)
-        log.warning("taking the cluster over again: nobody has worked on it for %g s", STAND_BY_SECONDS, extra=self._log_fields)
+        log.warning("resuming work on the cluster: nobody has worked on it for %g s", STAND_BY_SECONDS, extra=self._log_fields)
         # It continues from the other one's status.
         self._status = StatusReporter(self._body, self._events, self._adapters.clock, self._durations, self._lease)
         self._fenced, self._inherited = False, True
@@ -402,7 +402,7 @@ class Reconciler:
         if FINALIZER in (self._body["metadata"].get("finalizers") or ()):
             await self._events.normal(
                 "Retained",
-                "the cluster keeps running. Its state record and certificate authorities stay in Secrets: apply the same object to manage it again",
+                "the cluster keeps running. Its state record and CAs stay in Secrets: apply the same object to manage it again",
             )
         await self._release()
 

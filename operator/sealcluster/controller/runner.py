@@ -191,7 +191,7 @@ class Operator:
     def _not_alive(self) -> str:
         """Connections keep the authorities with which they were set up, and API servers prove themselves only to the last ones before theirs."""
         if self._authorities is not None and self._authorities[0].read_bytes() != self._authorities[1]:
-            return "the cluster has new certificate authorities, which a restart loads"
+            return "the cluster has new CAs, which a restart loads"
         healthy = self._manager is None or self._manager.healthy
         return "" if healthy else "a reconciler crashed; the log has its traceback"
 

@@ -213,7 +213,7 @@ class Sharing:
             while not await self._leave():
                 pass
         except SealError as error:
-            log.warning("%s; other operators take over after %d s", error, LEASE_SECONDS * self._stretch)
+            log.warning("%s; other operators replace this one after %d s", error, LEASE_SECONDS * self._stretch)
 
     async def _leave(self) -> bool:
         """Returns False if another operator has written the Lease at the same time."""
@@ -237,7 +237,7 @@ class Sharing:
                     deadline.reschedule(shares.valid_until)
         except TimeoutError:
             return f"{self._store} was not renewed for {MEMBER_SECONDS * self._stretch:g} s"
-        return f"{shares.successor} has taken over from this operator ({self._store})"
+        return f"{shares.successor} has replaced this operator ({self._store})"
 
     def _renewal_ended(self, renewal: asyncio.Task[str]) -> None:
         if not renewal.cancelled():

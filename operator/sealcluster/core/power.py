@@ -31,7 +31,7 @@ class PowerRequest:
             raise ValueError(f"write VERB:HOST, where VERB is one of {', '.join(VERBS)}")
         request = cls(Cause(verb.strip()), hosts)
         if len(hosts) > 1 and request.verb is not Cause.IS_OFF:
-            raise ValueError("hosts are switched one at a time: name only one")
+            raise ValueError("hosts are powered on or off one at a time: name only one")
         return request
 
 

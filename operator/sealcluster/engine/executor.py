@@ -150,7 +150,7 @@ class Executor:
             text = f"observing {host} before the first change: it does not answer"
             raise TransientError(text, reason=Reason.HOST_UNREACHABLE, host=host)
         if _journal_and_jobs(current) != _journal_and_jobs(planned_on):
-            text = f"taking {host} over: an earlier operator has changed it meanwhile; it is observed again"
+            text = f"taking control of {host}: an earlier operator has changed it meanwhile; it is observed again"
             raise StateConflict(text)
         self._fenced_hosts.add(host)
 

@@ -90,7 +90,7 @@ def _explained(action: Action, problems: tuple[Problem, ...]) -> bool:
 
 def _deadlock(cycle: tuple[Action, ...]) -> Problem:
     """Return the problem for actions that wait for each other."""
-    remedy = "take back the latest edit or request, and make it again when the cluster is Ready; please report this message as a bug"
+    remedy = "undo the latest edit or request, and make it again when the cluster is Ready; please report this message as a bug"
     text = f"steps wait for each other: {describe_cycle(cycle)}"
     return Problem(Reason.WAIT_TIMED_OUT, text, phase=cycle[0].phase, remedy=remedy, cluster=True)
 

@@ -173,7 +173,7 @@ class StateStore:
             await self._replace_older(record, version)
             return
         if record.fence > self.state.fence or record.holder != self._holder:
-            text = f"another operator ({record.holder}) took this cluster over with fencing number {record.fence}"
+            text = f"another operator ({record.holder}) now manages this cluster, with fencing number {record.fence}"
             raise Fenced(text)
         self._state, self._version = record, version
 

@@ -270,7 +270,7 @@ def _service_changes(unit: str, now: Service, then: Service) -> Iterator[Change]
         return
     program = then.command[0] if then.command else ""
     if program != f"/usr/bin/{unit}":
-        yield Change(f"{unit}/ExecStart", obstacle=f"a drop-in starts {shown(program)} instead of the image's program")
+        yield Change(f"{unit}/ExecStart", obstacle=f"a drop-in starts {shown(program)} instead of the image's binary")
     has, would = parse_flags(now.command[1:]), parse_flags(then.command[1:])
     for name in sorted(has.keys() | would.keys()):
         if not _keeps(has.get(name, ()), would.get(name, ())) and has.get(name) != (CONTAINERD,):

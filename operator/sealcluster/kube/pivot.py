@@ -129,9 +129,7 @@ class Handover:
             raise self._taken(f"Secret {self._place('ca')} contains the CA of another cluster")
         todo = CREATE if there is None else KEEP
         what = {"registry": "the registry password", ENCRYPTION: "the keys that encrypt Secrets"}
-        return [
-            Piece(todo, "Secret", f"{self._name}-{suffix}", what.get(suffix, "certificate authority")) for suffix in suffixes(parcel.pki)
-        ]
+        return [Piece(todo, "Secret", f"{self._name}-{suffix}", what.get(suffix, "CA")) for suffix in suffixes(parcel.pki)]
 
     async def _kubeconfig(self, text: str, *, done: bool) -> Piece:
         there = await self._management.load_kubeconfig()

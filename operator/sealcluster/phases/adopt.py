@@ -141,7 +141,7 @@ class Adopt(Phase):
                 text = f"{annotation}: SealCluster does not replace the keys of an adopted cluster"
                 yield Problem(Reason.ADOPTION_REFUSED, text, phase=self.name, remedy="remove the annotation")
         if view.pki is None:
-            text = "the Secrets with the cluster's certificate authorities are missing"
+            text = "the Secrets with the cluster's CAs are missing"
             yield Problem(Reason.PKI_MISSING, text, phase=self.name, remedy="restore them from a backup", cluster=True)
         elif replaced(view.pki):  # earlier releases have adopted such clusters
             yield Problem(
@@ -218,7 +218,7 @@ async def _adopt_cluster(context: Context, view: ClusterView) -> None:
     if view.pki is None:
         await executor.create_pki(pki)
     elif view.pki.ca != pki.ca:
-        raise _refused("its records have the authorities of another cluster", "adopt the cluster under another name")
+        raise _refused("its records have the CAs of another cluster", "adopt the cluster under another name")
 
     snapshot = TakeSnapshot(cluster.version, view.spec.etcd.snapshots.keep)
     job = Job(SCHEDULED_JOB, digest("snapshot after", 0), snapshot, timeout=3600)

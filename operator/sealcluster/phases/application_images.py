@@ -505,7 +505,7 @@ def _refuse_sealos_calls(view: ClusterView, image: ImageInfo) -> None:
         return
     remedy = "replace the script in spec.configs, or the commands in the image's args"
     raise TerminalError(
-        f"image {image.name} cannot run: {call}, and the hosts have no program sealos",
+        f"image {image.name} cannot run: {call}, and the hosts have no sealos binary",
         reason=Reason.UNSUPPORTED_IMAGE,
         remedy=f"{remedy}; `sealcluster exec` runs a command on all hosts",
     )

@@ -18,14 +18,14 @@ from sealcluster.rules.encryption import lost_keys_message, lost_keys_remedy
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.preflight.checks import blockers, preflight
 
-CREATE = ActionType("create", "create the certificate authorities", Stops.NOTHING)
+CREATE = ActionType("create", "create the CAs", Stops.NOTHING)
 
 
 class CertificateAuthorities(Phase):
     """The phase that creates the CAs, the service-account keys, the registry's password and the encryption keys."""
 
     name = "certificate-authorities"
-    title = "creating certificate authorities"
+    title = "creating the CAs"
     permit = CLUSTER_WORK
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -58,7 +58,7 @@ class CertificateAuthorities(Phase):
         """Return the problem of a cluster that has lost its CAs."""
         return Problem(
             Reason.PKI_MISSING,
-            "the Secrets with the cluster's certificate authorities are missing, and a running cluster must never get new ones",
+            "the Secrets with the cluster's CAs are missing, and a running cluster must never get new ones",
             phase=self.name,
             remedy=f"restore the Secrets {view.name}-ca, -etcd, -proxy and -sa from a backup, or from /etc/kubernetes/pki of any "
             "control-plane host (ca.crt/ca.key, etcd/ca.*, front-proxy-ca.*, sa.*)",

@@ -72,7 +72,7 @@ MONTH = 30 * 86400.0
 def _describe_missing(names: tuple[str, ...]) -> str:
     """Return why a host that lacks these certificates needs new ones. Without names, the CAs are the reason."""
     if not names:
-        return "the certificate authorities are missing, or were replaced"
+        return "the CAs are missing, or were rotated"
     return f"missing: {_abbreviate(names)}"
 
 

@@ -18,16 +18,16 @@ from sealcluster.rules import waits
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.control_plane_address import address_is_ours, address_job, service_runs
 
-INSTALL = ActionType("install", "install the service for the control plane's address", Stops.NOTHING)
-REMOVE = ActionType("remove", "remove the control plane's address", Stops.NOTHING)
-WAIT = ActionType("wait", "take the control plane's address", Stops.NOTHING)
+INSTALL = ActionType("install", "install the service for the control-plane VIP", Stops.NOTHING)
+REMOVE = ActionType("remove", "remove the control-plane VIP", Stops.NOTHING)
+WAIT = ActionType("wait", "bring up the control-plane VIP", Stops.NOTHING)
 
 
 class ControlPlaneAddress(Phase):
     """The phase that installs the service for the address. Clients can keep the address: it outlives every host."""
 
     name = "control-plane-address"
-    title = "giving the control plane its address"
+    title = "setting up the control-plane VIP"
     permit = HOST_WORK
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
@@ -43,7 +43,7 @@ class ControlPlaneAddress(Phase):
         if missing:
             actions = self._installations(view, missing)
         elif hosts and not view.cluster.address_serves:
-            wait = waits.for_health("the address to answer")
+            wait = waits.for_health("the VIP to answer")
             watch = tuple(host.name for host in hosts)
             actions = [Action(self.name, WAIT, why="no API server answers there", waiting_for=wait, watch=watch)]
         return PhasePlan(tuple(actions), done=len(hosts) - len(missing), total=len(view.control_plane))
@@ -57,7 +57,7 @@ class ControlPlaneAddress(Phase):
         for host in hosts:
             waiting_for = None if certificates_ready(view, host) else waits.ITS_CERTIFICATES
             if host is not first and not address_is_ours(view):
-                waiting_for = waits.for_step(f"{first.name} to find the address unused", self.name, first.name)
+                waiting_for = waits.for_step(f"{first.name} to find the VIP unused", self.name, first.name)
             actions.append(Action(self.name, INSTALL, host.name, why=why, waiting_for=waiting_for, watch=(host.name,)))
         return actions
 

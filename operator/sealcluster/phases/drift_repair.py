@@ -55,7 +55,7 @@ class DriftRepair(Phase):
     title = "repairing drift"
     permit = UPKEEP
     futile_reason = Reason.DRIFT_FOUND
-    futile_remedy = "a program on the host keeps undoing the repair, such as an agent for hardening or configuration: correct its rules"
+    futile_remedy = "a process on the host keeps undoing the repair, such as an agent for hardening or configuration: correct its rules"
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the repair of what is stopped, missing or changed on joined hosts that are not being updated."""

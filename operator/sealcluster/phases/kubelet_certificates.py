@@ -134,7 +134,7 @@ def _why_replace(view: ClusterView, host: HostView) -> str | None:
     if kubelet_expired(view, host):
         return "they have expired"
     if kubelet_fell_back(view, host):
-        return "the former certificate authority signed them"
+        return "the old CA signed them"
     if host.facts is None or REPLACE_JOB not in host.facts.journal:
         return None
     if view.joined(host) and not host.done(REPLACE_JOB):

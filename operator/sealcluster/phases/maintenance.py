@@ -31,7 +31,7 @@ class Maintenance(Phase):
     """
 
     name = "maintenance"
-    title = "setting hosts aside"
+    title = "putting hosts into maintenance"
     permit = HOST_WORK.also_during(*OUT_OF_SERVICE)
     installs = False
     host_state = HostState.MAINTENANCE
@@ -42,7 +42,7 @@ class Maintenance(Phase):
         hosts = [view.hosts[name] for name in names_in_maintenance(view)]
         undrained = [host for host in hosts if view.node(host) is not None and not _is_drained(view, host)]
         unavailable = unavailable_hosts(view)
-        why = "it is set aside for maintenance"
+        why = "the spec puts it into maintenance"
         actions = []
         for host in undrained:
             waiting_for = _reason_not_to_begin(view, host, unavailable)

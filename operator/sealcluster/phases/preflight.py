@@ -63,7 +63,7 @@ class Preflight(Phase):
                 actions.append(Action(self.name, ASK, name, why="they declare more than the host was asked for"))
             elif view.desired_images(view.hosts[name]):  # wait for the images, because they may need more packages
                 packages = " ".join(missing[name].packages)
-                actions.append(Action(self.name, INSTALL, name, why="preflight misses them", subject=packages))
+                actions.append(Action(self.name, INSTALL, name, why="preflight found them missing", subject=packages))
         return tuple(actions)
 
     def _duplicate_machine(self, host: HostView, other: HostView) -> Problem:

@@ -118,7 +118,7 @@ def _server(view: ClusterView, url: str, access: RegistryAccess) -> Server:
             raise TerminalError(
                 f"reading caFrom of {url} in spec.registries: the key {key} of {kind} {name} has no certificate",
                 reason=Reason.INVALID_SPEC,
-                remedy="put the authority's certificate there, as PEM",
+                remedy="put the CA certificate there, as PEM",
             )
     if not access.login_places:
         return Server(url, None, authority)

@@ -60,8 +60,8 @@ REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS)
 CORDON = ActionType("cordon", "cordon", Stops.PODS)
 DRAIN = ActionType("drain", "drain", Stops.PODS)
 CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
-FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
-FORGET_CLAIMS = ActionType("forget-claims", "forget claims of lost hosts", Stops.NOTHING)
+FREE = ActionType("free", "fail over its pods and volumes", Stops.PODS)
+FORGET_CLAIMS = ActionType("forget-claims", "forget the PVCs of lost hosts", Stops.NOTHING)
 DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
 UNCLAIM = ActionType("release", "release the host", Stops.PODS)
 
@@ -285,14 +285,14 @@ class RemoveHosts(Phase):
             return self._remove_member(view)
         kind = UNCLAIM if node is None else DELETE_NODE
         if _volumes_are_unknown(view, host):
-            return Step(kind, waits.for_time("a look at its volumes"))
+            return Step(kind, waits.for_time("a check of its volumes"))
         return Step(kind)
 
     def _held_by_data(self, view: ClusterView, host: HostView) -> Step | Problem | None:
         """Return the waiting step or the problem of a host whose volumes hold its removal up. None if they do not."""
         assert host.entry is not None
         if _volumes_are_unknown(view, host):
-            return _waiting_step(host, waits.for_time("a look at its PersistentVolumes"))
+            return _waiting_step(host, waits.for_time("a check of its PersistentVolumes"))
         problem = data_in_the_way(view, host, self.name)
         if problem is None and not host.entry.leaving:
             return missing_acknowledgement(view, host, self.name)
@@ -321,7 +321,7 @@ class RemoveHosts(Phase):
             return Step(CLEAN, guard.wait, waiting_on=guard.host)
         if view.registry is not None and has_only_copy(view, host):
             text = f"{host.name} is not reset: it has the only copy of the cluster images, and {view.registry.name} cannot get one"
-            remedy = f"end the maintenance of {view.registry.name}, or mend what status.warnings says about its copy"
+            remedy = f"end the maintenance of {view.registry.name}, or fix what status.warnings says about its copy"
             return Problem(Reason.DISTRIBUTION_FAILED, text, host.name, self.name, remedy)
         job = running_job(host, *ETCD_JOBS) if host.was_control_plane else None
         if job and view.initialized:

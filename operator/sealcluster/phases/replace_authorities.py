@@ -50,18 +50,18 @@ from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REACHABLE_API_SERVER, REPLACE_AUTHORITIES
 from sealcluster.rules.requests import requested
 
-CREATE = ActionType("create", "create new certificate authorities", Stops.NOTHING)
-CONTINUE = ActionType("continue", "add the request to the running replacement", Stops.NOTHING)
+CREATE = ActionType("create", "create new CAs", Stops.NOTHING)
+CONTINUE = ActionType("continue", "add the request to the running rotation", Stops.NOTHING)
 RENEW = ActionType("renew", "renew the kubelet's certificates", Stops.NOTHING)
-RETIRE = ActionType("retire", "drop the former certificate authorities", Stops.NOTHING)
-TRUST = ActionType("trust", "change to the new certificate authorities", Stops.ETCD)
+RETIRE = ActionType("retire", "drop the old CAs", Stops.NOTHING)
+TRUST = ActionType("trust", "change to the new CAs", Stops.ETCD)
 
 
 class ReplaceAuthorities(Phase):
     """The phase that rotates the CAs. Each step follows from the state record, the stored CAs and the hosts."""
 
     name = REPLACE_AUTHORITIES
-    title = "replacing certificate authorities"
+    title = "rotating the CAs"
     permit = CLUSTER_WORK.also_during(Activity.REMOVAL).without(Input.HOST_FILES)
     milestone = True
     changes_nodes = True
@@ -109,7 +109,7 @@ class ReplaceAuthorities(Phase):
     def _awaiting_approval(self, view: ClusterView) -> Problem:
         """Return the problem that asks a person to approve the removal of the former CAs."""
         command = request_command(view, RETIRE_AUTHORITIES_ANNOTATION, view.state.rotation.request)
-        text = "the former certificate authorities are still accepted, with every kubeconfig that was copied before their replacement"
+        text = "the old CAs are still accepted, with every kubeconfig that was copied before the rotation"
         remedy = f"once people and tools have the new kubeconfig, run: {command}"
         return Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
 
@@ -121,7 +121,7 @@ class ReplaceAuthorities(Phase):
         """
         unready = _first_unready_node(view)
         free_slots = max_unavailable(view) - sum(action.type is RENEW for action in view.running.values())
-        why = "the former certificate authority signed them"
+        why = "the old CA signed them"
         for host in hosts:
             needs_a_slot = self.key(host.name, RENEW) not in view.running_keys
             waiting_for = None
@@ -157,7 +157,7 @@ class ReplaceAuthorities(Phase):
                 self.name,
                 TRUST,
                 host.name,
-                why="it still has the former ones",
+                why="it still has the old ones",
                 waiting_for=waiting_for,
                 urgent=expires_soon(view, host),
                 watch=watch,

@@ -31,7 +31,7 @@ def reason_to_await_gates(view: ClusterView, action: Action, starting: Sequence[
         return _wait_for_host(other)
     verdict = view.gates
     if verdict is None or verdict.gates != gates:
-        return GateWait("a look at spec.rollout.gates", Awaited(Kind.TIME))
+        return GateWait("a check of spec.rollout.gates", Awaited(Kind.TIME))
     if not verdict.awaited:
         return None
     kind = Kind.HEALTH if verdict.unhealthy else Kind.TIME

@@ -34,10 +34,10 @@ _RESTORE = "restore"
 _PROGRESS = "progress"
 _POWER = "power"
 _WORDS = {
-    AUTHORITIES: "other certificate authorities",
+    AUTHORITIES: "other CAs",
     ENCRYPTION: "other keys that encrypt Secrets",
     _SERVICE_ACCOUNTS: "another service-account key",
-    _TEXTS: "other texts from Secrets and ConfigMaps",
+    _TEXTS: "other content from Secrets and ConfigMaps",
     _RESTORE: "a later restore of etcd",
 }
 """The words with which a message names a part of the records that differs."""
@@ -219,7 +219,7 @@ def without_served_power_request(state: StateRecord, view: ClusterView, newer: S
         return state
     for name, outage in state.outages.items():
         if outage.step == Step.SWITCH_OFF and outage.request:
-            note = f"{name} was not switched off: newer records than these may have withdrawn that"
+            note = f"{name} was not powered off: newer records than these may have withdrawn that"
             state = state.with_outage(name, replace(outage, note=note).at(Step.ENDED, view.now))
             if state.power_request == outage.request:  # it must not read as done
                 state = replace(with_refusal(state, POWER_ANNOTATION, Refusal(outage.request, note)), power_request="")

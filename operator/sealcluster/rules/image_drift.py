@@ -89,7 +89,7 @@ def describe_unwatched(view: ClusterView) -> str:
             continue
         content = host.facts.content
         if content.settings and not content.listed:
-            return "the image does not record what it installs, so its programs and most kernel settings are not watched"
+            return "the image does not record what it installs, so its binaries and most kernel settings are not watched"
     return ""
 
 

@@ -51,7 +51,7 @@ def waiting_for_cluster(view: ClusterView, host: HostView) -> Wait | None:
         if not view.failing(outdated):
             return waits.update(outdated.name)
     if closed_to_joins(view):
-        return waits.for_step("the former certificate authorities to end", "replace-authorities")
+        return waits.for_step("the old CAs to be retired", "replace-authorities")
     with_old_authorities = hosts_with_old_authorities(view)
     if with_old_authorities:
         return waits.new_authorities(with_old_authorities[0].name)

@@ -47,7 +47,7 @@ def volume_warnings(view: ClusterView) -> Iterator[str]:
     hosts_with_volumes = [host for host in view.hosts.values() if view.cluster.local_volumes.get(host.name)]
     for host in hosts_with_volumes:
         if ours(view, host):
-            sentence = f"{host.name} {_describe_departure(view, host)}, and only it has the data of these claims"
+            sentence = f"{host.name} {_describe_departure(view, host)}, and only it has the data of these PVCs"
             yield from _listed(sentence, _stranded_claims(view, host))
     for host in hosts_with_volumes:
         if host.leaving:
@@ -77,7 +77,7 @@ def missing_acknowledgement(view: ClusterView, host: HostView, phase: str) -> Pr
         return None
     value = ",".join((*acknowledgements, unused_value(view.state, ACKNOWLEDGE_DATA_ANNOTATION, host.name)))
     command = request_command(view, ACKNOWLEDGE_DATA_ANNOTATION, value)
-    to_keep_data = "move the data and delete the claims, or put its entry in spec.hosts back"
+    to_keep_data = "move the data and delete the PVCs, or put its entry in spec.hosts back"
     return Problem(
         Reason.DATA_NEEDS_ACKNOWLEDGEMENT,
         f"{host.name} {_describe_departure(view, host)}, and only it has the data of {_describe_claims(claims)}",
@@ -105,14 +105,14 @@ def data_in_the_way(view: ClusterView, host: HostView, phase: str) -> Problem | 
         directory = next((each for each in directories if _lies_in(volume, each)), None)
         if directory is None:
             continue
-        owner = f" of the claim {volume.claim}" if volume.claim else ""
+        owner = f" of the PVC {volume.claim}" if volume.claim else ""
         victim = f"the volume {volume.name}{owner} in {volume.path}"
         return Problem(
             Reason.DATA_IN_THE_WAY,
             f"{host.name} is not cleaned: that would delete {directory}, and with it {victim}",
             host.name,
             phase,
-            f"copy the data to another place, then delete the claim and the PersistentVolume {volume.name}",
+            f"copy the data to another place, then delete the PVC and the PersistentVolume {volume.name}",
         )
     return None
 
@@ -189,7 +189,7 @@ def _host_of(acknowledgement: str) -> str:
 
 def _describe_claims(claims: list[str]) -> str:
     """Return words that name the first few of these claims, and count the others."""
-    noun = "claims" if len(claims) > 1 else "claim"
+    noun = "PVCs" if len(claims) > 1 else "PVC"
     more = f" and {len(claims) - SHOWN} more" if len(claims) > SHOWN else ""
     return f"the {noun} {', '.join(claims[:SHOWN])}{more}"
 

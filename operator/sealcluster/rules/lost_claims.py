@@ -64,11 +64,11 @@ def lost_claims(view: ClusterView) -> Iterator[str]:
     texts = [_warning_with_remedy(lost) for _, lost in sorted(recorded.items())]
     for host in view.leaving:
         if out_of_reach(host) and not acknowledged(view, host):
-            sentence = f"only {host.name}, which is out of reach, can use the volume of the claim"
+            sentence = f"only {host.name}, which is out of reach, can use the volume of the PVC"
             texts += [f"{sentence} {volume.claim}" for volume in _volumes_lost_with(view, host)]
     yield from texts[:MAX_SHOWN]
     if len(texts) > MAX_SHOWN:
-        yield f"{len(texts) - MAX_SHOWN} more claims have their volumes only on hosts that are out of reach"
+        yield f"{len(texts) - MAX_SHOWN} more PVCs have their volumes only on hosts that are out of reach"
 
 
 def _volumes_lost_with(view: ClusterView, host: HostView) -> list[LocalVolume]:
@@ -90,6 +90,6 @@ def _warning_with_remedy(lost: LostClaim) -> str:
         pod_names = [pod.partition("/")[2] for pod in lost.pods]
         commands.append(["kubectl", "delete", "pod", "-n", namespace, "--ignore-not-found", *pod_names])
     return (
-        f"only the lost host {lost.host} could use the volume of the claim {lost.claim}; "
+        f"only the lost host {lost.host} could use the volume of the PVC {lost.claim}; "
         f"to give its data up and start afresh: {' && '.join(map(shlex.join, commands))}"
     )

@@ -9,7 +9,7 @@ from sealcluster.rules.names import ETCD_RESTORE, JOIN_CONTROL_PLANE, PULL_CONTA
 __all__ = ["OWN_HOST", "for_connection", "for_health", "for_person", "for_step", "for_time"]
 
 CLUSTER_IMAGES = for_step("the cluster images", PULL_IMAGES)
-AUTHORITIES = for_step("the certificate authorities", "certificate-authorities")
+AUTHORITIES = for_step("the CAs", "certificate-authorities")
 ETCD = for_health("etcd to answer")
 RESTORE = for_step("the restore of etcd to end", ETCD_RESTORE)
 ITS_ANSWER = for_connection("it to answer", OWN_HOST)
@@ -75,7 +75,7 @@ def certificates(name: str) -> Wait:
 
 def new_authorities(name: str) -> Wait:
     """Return the wait for a control-plane host that still has the former certificate authorities."""
-    return for_step(f"{name} to change its certificate authorities", REPLACE_AUTHORITIES, name)
+    return for_step(f"{name} to change its CAs", REPLACE_AUTHORITIES, name)
 
 
 def firewall(name: str) -> Wait:

@@ -95,7 +95,7 @@ def forwarding_failure(host: str, where: str, error: Exception) -> SealError | C
         f"{doing}: its SSH server does not forward connections",
         reason=Reason.ENDPOINT_UNREACHABLE,
         host=host,
-        remedy="set `AllowTcpForwarding local` in its sshd_config, or open that port for this computer",
+        remedy="set `AllowTcpForwarding local` in its sshd_config, or open that port for this machine",
     )
 
 

@@ -106,7 +106,7 @@ def _account() -> pwd.struct_passwd:
     try:
         return pwd.getpwuid(os.getuid())
     except KeyError as error:
-        text = f"running ssh: this computer has no user with the ID {os.getuid()}"
+        text = f"running ssh: this workstation has no user with the ID {os.getuid()}"
         raise TerminalError(text, reason=Reason.INVALID_SPEC, remedy="pass addresses instead of names") from error
 
 

@@ -43,7 +43,7 @@ def test_a_single_host_without_an_endpoint_is_restored_and_grows_to_three(manage
     machines["m1"].exec("mv /etc/kubernetes/pki/ca.key /root")
     refused = foreign.look(here, check=False)
     assert (refused.returncode, refused.stdout) == (3, "")
-    assert "the authority is external" in refused.stderr
+    assert "the CA is external" in refused.stderr
     machines["m1"].exec("mv /root/ca.key /etc/kubernetes/pki")
     seen = foreign.look(here)
     assert "there is no controlPlaneEndpoint" in seen.stderr

@@ -5,7 +5,7 @@ import pytest
 from labkit.operator_process import Operator
 from labkit.product import Managed, wait_for
 
-SUPERSEDED = ("took this cluster over", "has seen fencing number")
+SUPERSEDED = ("now manages this cluster", "has seen fencing number")
 """What the record says, or the machine, whichever it asks first."""
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]

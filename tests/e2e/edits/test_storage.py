@@ -47,7 +47,7 @@ GATE = {
 TASK = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "os"}, "data": {"update.sh": "touch /var/log/updated"}}
 HELD = "waiting for spec.rollout.gates[0]: Pool default/main has status.health degraded, not healthy"
 AWAY = "these pods are away while m2 is drained, because their volumes are only there: default/db-0"
-STRANDED = "m2 is removed, and only it has the data of these claims: default/data-db-0"
+STRANDED = "m2 is removed, and only it has the data of these PVCs: default/data-db-0"
 
 
 def report_health(cluster, health):

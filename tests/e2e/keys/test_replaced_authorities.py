@@ -44,7 +44,7 @@ def test_new_authorities_under_load(managed, tmp_path):
 
     with ApiClient(old.kubeconfig, lambda: addresses, tmp_path) as client:
         annotate(here, "rotate")
-        here.told("the wait for a person", lambda: "former certificate authorities" in json.dumps(here.get()["status"]["conditions"]), 1500)
+        here.told("the wait for a person", lambda: "old CAs" in json.dumps(here.get()["status"]["conditions"]), 1500)
         assert logs_answer(old)
     assert (client.failures, client.writes > 50) == ([], True)
 

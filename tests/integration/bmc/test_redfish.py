@@ -172,7 +172,7 @@ async def test_a_refused_login_is_not_repeated_and_a_missing_right_is_terminal(b
     await fails(bmcs.systems(replace(fake.target, password="wrong")), LoginRefused, "refused the login")
     assert len(fake.requests) == 1
     fake.pages[RESET] = refusal(403, "Base.1.0.InsufficientPrivilege")
-    await fails(bmcs.switch(fake.target, SYSTEM, Power.OFF), TerminalError, "may not switch the power: HTTP 403 (Base.1.0.Insufficient")
+    await fails(bmcs.switch(fake.target, SYSTEM, Power.OFF), TerminalError, "may not control the power: HTTP 403 (Base.1.0.Insufficient")
 
 
 @pytest.mark.parametrize(("status", "kind"), [(401, LoginRefused), (403, TerminalError), (500, TransientError)])
@@ -229,7 +229,7 @@ async def test_a_bmc_without_any_readable_system_fails(bmcs, fake):
 async def test_the_serial_number_is_the_one_that_the_vendors_firmware_has(bmcs, fake, maker, serial):
     fake.system |= {"Manufacturer": maker, "SKU": "7QX41B3", "SerialNumber": "CN7016A"}
     assert await bmcs.systems(fake.target) == (replace(SYSTEM, serial=serial),)
-    await fails(bmcs.switch(fake.target, replace(SYSTEM, serial="9ZZ41B3"), Power.OFF), TransientError, "another computer")
+    await fails(bmcs.switch(fake.target, replace(SYSTEM, serial="9ZZ41B3"), Power.OFF), TransientError, "a different machine")
 
 
 @pytest.mark.parametrize("cipher", ["ECDHE-RSA-AES256-SHA", "AES256-GCM-SHA384", "AES256-SHA"])
@@ -322,7 +322,7 @@ async def test_a_refused_order_counts_only_if_the_state_is_another(bmcs, fake, s
 
 async def test_another_computer_in_the_same_place_is_not_switched(bmcs, fake):
     fake.system["UUID"] = OTHER_UUID
-    await fails(bmcs.switch(fake.target, SYSTEM, Power.OFF), TransientError, "another computer")
+    await fails(bmcs.switch(fake.target, SYSTEM, Power.OFF), TransientError, "a different machine")
     assert fake.orders == []
 
 

@@ -438,7 +438,7 @@ async def test_three_processes_share_clusters_and_two_take_over_those_of_a_kille
 
         await eventually(halves, "the shards without a cluster to be taken too")
         for process in operators[1:]:
-            assert not process.said("took this cluster over"), "two operators worked on one cluster"
+            assert not process.said("now manages this cluster"), "two operators worked on one cluster"
     finally:
         for process in operators:
             process.kill()
@@ -463,7 +463,7 @@ async def test_an_operator_whose_lease_was_taken_ends_its_process(plane: Plane, 
         await eventually(take, "the Lease to be taken")
         assert process.process is not None
         assert await asyncio.to_thread(process.process.wait, 30) == 1
-        assert process.said("somebody has taken over from this operator (Lease default/taken); ending")
+        assert process.said("somebody has replaced this operator (Lease default/taken); ending")
     finally:
         process.kill()
 

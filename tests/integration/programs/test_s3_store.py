@@ -127,7 +127,7 @@ async def test_a_server_with_its_own_certificate_authority(tmp_path, monkeypatch
             monkeypatch.setenv(name, value)
         with pytest.raises(TransientError) as caught:
             await asyncio.to_thread(download, f"s3://{BUCKET}/prod", tmp_path / "backup.age")
-        assert caught.value.remedy == "set SSL_CERT_FILE to a PEM file with its certificate authority"
+        assert caught.value.remedy == "set SSL_CERT_FILE to a PEM file with its CA certificate"
         monkeypatch.setenv("SSL_CERT_FILE", str(pki.ca))
         assert await asyncio.to_thread(download, f"s3://{BUCKET}/prod", tmp_path / "backup.age")
 

@@ -197,7 +197,7 @@ def test_a_host_in_maintenance_stalls_the_replacement_until_it_is_back(hosts, as
         ask(sim, retire=True)
         report = await sim.until(lambda r: r.view.state.rotation.running and (r.blocked or r.ready), 500)
         (problem,) = report.problems
-        assert problem.message == f"replacing certificate authorities cannot finish while {aside} is in maintenance"
+        assert problem.message == f"rotating the CAs cannot finish while {aside} is in maintenance"
         assert problem.remedy.startswith(f"remove maintenance: true from the entry of {aside}")
         await sim.apply(cluster(*hosts), 1500, annotations=sim.desired.annotations)
         ended(sim, former)

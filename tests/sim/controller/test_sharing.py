@@ -36,7 +36,7 @@ def test_a_cluster_that_moves_all_the_time_is_created_without_a_conflict(caplog)
         await asyncio.sleep(100)
         assert plane.record().fence == moves + 1, "an operator took the cluster over that had not been assigned"
         assert [len(process.manager.reports()) for process in (giver, taker)] == [1, 0]
-        assert "took this cluster over" not in caplog.text, "an operator relied on fencing"
+        assert "now manages this cluster" not in caplog.text, "an operator relied on fencing"
 
     simulate_operator(tell, specs.spec(1, 1), limit=2000)
 

@@ -96,7 +96,7 @@ def test_maintenance_restore_and_removal_work_without_images():
     [
         (("m1",), lambda sim: None, "w1: not reached: it is missing in spec.hosts"),
         (("m1", "w1", "w2"), lambda sim: None, "the cluster has no Node w2"),
-        (("m1", "w1"), lambda sim: sim.machine("m1").files.remove(f"{PKI}/ca.key"), "the authority is external"),
+        (("m1", "w1"), lambda sim: sim.machine("m1").files.remove(f"{PKI}/ca.key"), "the CA is external"),
     ],
 )
 def test_a_refusal_touches_nothing(names, fault, said):

@@ -279,7 +279,7 @@ def test_a_host_that_leaves_the_spec_while_it_is_off_is_named_and_cleaned_when_i
 def test_a_request_that_has_failed_never_reads_as_done():
     async def scenario(sim):
         sim.bmcs.of("w1").obeys = False
-        assert (await ask(sim, "off:w1")).message == "w1 was not switched off: its BMC still reports the power as On"
+        assert (await ask(sim, "off:w1")).message == "w1 was not powered off: its BMC still reports the power as On"
         sim.submit(sim.desired.spec)
         await without_a_trace(sim)
         assert requests(sim.last.view) == ()

@@ -16,7 +16,7 @@ from simulator.model.volumes import add_local_volume
 
 POD = ("v1", "Pod")
 AFRESH = (
-    "only the lost host w1 could use the volume of the claim default/data-db-0; to give its data up and start afresh: "
+    "only the lost host w1 could use the volume of the PVC default/data-db-0; to give its data up and start afresh: "
     "kubectl delete pvc -n default data-db-0 && kubectl delete pod -n default --ignore-not-found db-0"
 )
 
@@ -72,7 +72,7 @@ def test_claims_are_listed_until_a_person_deletes_them():
         add_local_volume(api, "w1", "data-db-0", pod="db-0")
         add_local_volume(api, "w2", "data-db-1", pod="db-1")
         await lose(sim, "w1", cluster("m1", "w2"))
-        assert other_warnings(sim.last.view) == ("only w1, which is out of reach, can use the volume of the claim default/data-db-0",)
+        assert other_warnings(sim.last.view) == ("only w1, which is out of reach, can use the volume of the PVC default/data-db-0",)
         await sim.apply(cluster("m1", "w2"), annotations=gone(sim, "w1"))
         await sim.assert_new_operator_is_idle()
         assert other_warnings(sim.last.view) == (AFRESH,)

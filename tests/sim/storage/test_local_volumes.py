@@ -22,7 +22,7 @@ from simulator.specs import OS_UPDATES
 MINUTE = 60.0
 HOSTS = ("m1", "w1", "w2")
 ACKNOWLEDGED = {ACKNOWLEDGE_DATA_ANNOTATION: "w1"}
-STRANDED = "w1 is removed, and only it has the data of these claims: default/data"
+STRANDED = "w1 is removed, and only it has the data of these PVCs: default/data"
 
 
 async def with_volume(sim, **more):
@@ -80,7 +80,7 @@ def test_another_role_or_name_waits_too(spec, change):
         await with_volume(sim)
         sim.submit(spec)
         problem = await stalled(sim, Reason.DATA_NEEDS_ACKNOWLEDGEMENT)
-        assert problem.message == f"w1 {change}, and only it has the data of the claim default/data"
+        assert problem.message == f"w1 {change}, and only it has the data of the PVC default/data"
         await sim.apply(spec, annotations=ACKNOWLEDGED)
 
     simulate(cluster(*HOSTS), scenario)
@@ -127,7 +127,7 @@ def test_no_removal_begins_while_the_volumes_cannot_be_read(monkeypatch):
             patched.setattr(ModelWorkload, "list_objects", refuse)
             sim.submit(cluster("m1"))
             report = await sim.until(lambda report: report.blocked)
-            assert "waiting for a look at its PersistentVolumes" in report.problems[0].message
+            assert "waiting for a check of its PersistentVolumes" in report.problems[0].message
         await sim.settled()
 
     simulate(cluster("m1", "w1"), scenario)
@@ -141,7 +141,7 @@ def test_a_host_is_not_cleaned_while_that_would_delete_a_volume(deleting):
         sim.work()
         sim.submit(cluster(*HOSTS) if deleting else cluster("m1", "w2"), deleting=deleting, annotations=ACKNOWLEDGED)
         problem = await stalled(sim, Reason.DATA_IN_THE_WAY)
-        assert "would delete /var/lib/kubelet, and with it the volume pv-data of the claim default/data" in problem.message
+        assert "would delete /var/lib/kubelet, and with it the volume pv-data of the PVC default/data" in problem.message
         assert not any("clean" in steps for steps in sim.work().values())
         add_ons.api(sim).delete(ObjectId("v1", "PersistentVolume", "", "pv-data"))
         await sim.until(lambda report: "w1" not in report.view.state.inventory)

@@ -117,7 +117,10 @@ def test_a_large_snapshot_is_never_whole_in_memory(tmp_path):
 
 def test_files_without_a_private_key_and_recipients_with_a_typing_error_are_named(tmp_path):
     path = tmp_path / "key.txt"
-    for text, reason in (("# nothing\n", "holds no private key"), ("AGE-SECRET-KEY-1WRONG\n", "holds a line that is no private key")):
+    for text, reason in (
+        ("# nothing\n", "holds no age private key"),
+        ("AGE-SECRET-KEY-1WRONG\n", "holds a line that is not an age private key"),
+    ):
         path.write_text(text)
         with pytest.raises(TerminalError, match=reason) as caught:
             read_identities(path)

@@ -18,7 +18,7 @@ def test_the_former_ones_end_only_when_a_person_says_so(cli):
     old = cli("kubeconfig").out
     begun = cli("rotate-authorities")
     assert rotating(authorities(cli)), begun.err
-    assert "the former certificate authorities are still accepted" in begun.err
+    assert "the old CAs are still accepted" in begun.err
     assert cli("kubeconfig").out != old
     refused = cli("rotate-authorities", "--retire")
     assert (refused.code, "API servers will refuse every kubeconfig" in refused.err) == (2, True)

@@ -219,7 +219,7 @@ def test_an_operator_whose_lease_was_taken_ends_at_its_next_renewal() -> None:
         assert server.lease is not None
         await server.client().write(Lease("somebody", LEASE_SECONDS, metadata=server.lease.metadata))
         await asyncio.sleep(RETRY_SECONDS + 0.1)
-        assert [cause for _, cause in first.lost] == ["somebody has taken over from this operator (Lease ns/seal)"]
+        assert [cause for _, cause in first.lost] == ["somebody has replaced this operator (Lease ns/seal)"]
 
     clock.run(main())
 

@@ -43,7 +43,7 @@ def _programs(build: BuildContext, download: Download, file: Path, unpacked: Exi
         else:
             raise ImageCorrupt(f"unpacking {download.url}: it contains no file {member}")
     if not found:
-        raise ImageCorrupt(f"unpacking {download.url}: it contains no programs")
+        raise ImageCorrupt(f"unpacking {download.url}: it contains no binaries")
     return found
 
 

@@ -263,7 +263,7 @@ def _tls(extra_ca: str) -> ssl.SSLContext:
             context.load_verify_locations(cadata=extra_ca.encode("ascii", "ignore").decode())  # comments may have other characters
         except (ssl.SSLError, ValueError) as error:
             raise RegistryUntrusted(
-                "reading the certificate authorities for registries: the file contains no valid certificate",
+                "reading the CA certificates for registries: the file contains no valid certificate",
                 remedy=worded("add the registry's CA in PEM format {}", TO_EXTRA_AUTHORITIES),
             ) from error
     return context
@@ -272,7 +272,7 @@ def _tls(extra_ca: str) -> ssl.SSLContext:
 def _certificate_remedy(error: Exception) -> str:
     code = getattr(error, "verify_code", 0)
     if code in _OUT_OF_TIME:
-        return "check the clock of the computer that runs SealCluster; if it is right, the server needs a new certificate"
+        return "check the clock of the machine that runs SealCluster; if it is right, the server needs a new certificate"
     if code in _OTHER_NAME:
         return "use a name of the server that its certificate has"
     return worded("add the registry's CA {}", TO_EXTRA_AUTHORITIES)

@@ -37,8 +37,8 @@ async def own_system(context: Context, view: ClusterView, host: HostView) -> Sys
         if system := proven_system(view.state.bmcs[host.name], await context.executor.systems(host.name)):
             return system
         why = "another machine's BMC answers at its address now"
-    remedy = "correct the host's entry bmc; if the host is off, switch it on by hand"
-    raise TerminalError(f"switching {host.name}: {why}", reason=Reason.BMC_UNAVAILABLE, host=host.name, remedy=remedy)
+    remedy = "correct the host's entry bmc; if the host is off, power it on by hand"
+    raise TerminalError(f"controlling the power of {host.name}: {why}", reason=Reason.BMC_UNAVAILABLE, host=host.name, remedy=remedy)
 
 
 class Switching:
@@ -57,7 +57,7 @@ class Switching:
     async def _record(self, outage: Outage | None, also: Callable[[StateRecord], StateRecord] = lambda state: state) -> None:
         def change(state: StateRecord) -> StateRecord:
             if state.outages.get(self._name) != self._outage:
-                raise StateConflict(f"switching {self._name}: another request has come meanwhile")
+                raise StateConflict(f"controlling the power of {self._name}: another request has come meanwhile")
             return also(state.with_outage(self._name, outage))
 
         await self._context.executor.update_state(change)
@@ -73,7 +73,7 @@ class Switching:
 
     async def call_off(self, why: str) -> None:
         """End an outage whose host was not seen to be off. A person who has asked for it is told why."""
-        note = f"{self._name} was not switched off: {why}"
+        note = f"{self._name} was not powered off: {why}"
         outage = replace(self._outage, note=note).at(Step.ENDED, self._context.clock.now())
 
         def refused(state: StateRecord) -> StateRecord:
@@ -87,7 +87,7 @@ class Switching:
     async def _look_again(self) -> None:
         self._view = await self._context.executor.look_again((self._name,))
         if self._name not in self._view.hosts:
-            raise StateConflict(f"switching {self._name}: it has left the cluster")
+            raise StateConflict(f"controlling the power of {self._name}: it has left the cluster")
 
     async def switch_off(self) -> None:
         """Order the BMC to cut the power while that is still right, and wait until it says Off."""
@@ -159,7 +159,7 @@ class Switching:
         waited = 0.0
         while system.power != Power.ON:
             if waited >= POWER_ON_SECONDS:
-                text = f"switching {self._name} on: its BMC still reports the power as {system.power or 'unknown'}"
+                text = f"powering {self._name} on: its BMC still reports the power as {system.power or 'unknown'}"
                 raise TransientError(text, reason=Reason.BMC_UNAVAILABLE, host=self._name)
             await self._context.clock.sleep(POLL_SECONDS)
             waited += POLL_SECONDS

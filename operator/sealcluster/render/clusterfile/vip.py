@@ -21,7 +21,7 @@ def usable_vip(vip: str, network: Mapping[str, Any], notes: list[str]) -> str:
     if vip != DEFAULT_VIP or not free or vip in free:
         return vip
     notes.append(
-        f"the virtual address of the control plane is {free[0]}, because {vip} lies in a network of the cluster: "
+        f"the internal VIP of the control plane is {free[0]}, because {vip} lies in a network of the cluster: "
         "if your network uses that address, set another one as the variable defaultVIP"
     )
     return free[0]

@@ -69,7 +69,7 @@ def check_version(view: ClusterView, image: ImageInfo) -> None:
     raise TerminalError(
         f"the add-on {image.name} ({image.ref}) supports Kubernetes {constraint[:80]}, but not {version}",
         reason=Reason.UPGRADE_NOT_SUPPORTED,
-        remedy=f"{remedy}; or set its mode to InstallOnce or Remove, so that SealCluster does not answer for it",
+        remedy=f"{remedy}; or set its mode to InstallOnce or Remove, so that SealCluster is not responsible for it",
     )
 
 
@@ -125,7 +125,7 @@ def _check_removal(view: ClusterView, image: ImageInfo, path: str) -> None:
     """Refuse to remove the pod network, and any application that is not an add-on."""
     if view.is_pod_network(image):
         message = f"{path}.mode: {image.name} is the pod network, and all pods would lose theirs"
-        raise invalid_spec(message, "take mode: Remove back")
+        raise invalid_spec(message, "remove mode: Remove from its entry")
     if not is_add_on(view.spec, image):
         message = f"{path}.mode: image {image.name} has commands of its own, so nobody knows what they have installed"
         raise invalid_spec(message, "delete its objects yourself, and then its entry")

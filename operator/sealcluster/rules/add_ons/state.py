@@ -110,7 +110,7 @@ def judge_add_on(view: ClusterView, image: ImageInfo) -> Verdict:
     if facts.missing:
         return Verdict(AddOnState.DEGRADED, f"{short_list(facts.missing)} was deleted", Need.REPAIR)
     if facts.could_take_more and entry is not None and entry.take_over is TakeOver.ALL:
-        return Verdict(AddOnState.PENDING, "it is to take shared definitions and namespaces over", Need.APPLY)
+        return Verdict(AddOnState.PENDING, "takeOver now includes shared CRDs and namespaces", Need.APPLY)
     return _judge_workloads(view, image, facts, record.time)
 
 

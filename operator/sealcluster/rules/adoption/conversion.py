@@ -115,7 +115,7 @@ def _check_needs(view: ClusterView, host: HostView, facts: HostFacts) -> Iterato
         failure = f"the image cannot write to {', '.join(sorted(facts.read_only))}"
         yield report_line("paths", failure, "make these directories writable", host=host.name)
     if facts.noexec:
-        failure = f"the image's programs cannot run in {', '.join(facts.noexec)}"
+        failure = f"the image's binaries cannot run in {', '.join(facts.noexec)}"
         yield report_line("paths", failure, "mount these directories without noexec", host=host.name)
     disk = facts.disks.get("/var/lib")
     if disk is not None and disk.free < MIN_FREE_MIB:

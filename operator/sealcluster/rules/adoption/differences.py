@@ -116,12 +116,12 @@ _STORED = "the ConfigMap kubeadm-config"
 _COPY = "copy the setting to /etc/containerd/conf.d/NAME.toml"
 _REMEDIES = (
     _Remedy(("packages/*",), "remove the package that depends on them", fatal=True),
-    _Remedy(("ports/*",), "point the control plane's name at a control-plane host in /etc/hosts, and stop that program", fatal=True),
+    _Remedy(("ports/*",), "point the control plane's name at a control-plane host in /etc/hosts, and stop that process", fatal=True),
     _Remedy(("names/*",), "undo the adoption, and adopt the cluster again with another spec.endpoint.domain"),
     _Remedy(("files/*docker.sock",), "remove Docker", fatal=True),
     _Remedy(("sysctl/*",), f"move the setting from {SYSCTL_FILE} to a file of your own in that folder"),
     _Remedy(("modules/*",), f"move the module from {MODULES_FILE} to a file of your own in that folder"),
-    _Remedy(("programs/*",), "remove that setting, or name a copy of the program at another path", fatal=True),
+    _Remedy(("programs/*",), "remove that setting, or name a copy of the binary at another path", fatal=True),
     _Remedy(("drop-ins/*",), "name an image of v1.30 or newer, or remove the file", fatal=True),
     _Remedy(("files/etc/containerd/*",), "give each registry a folder of its own in certs.d, and remove this one"),
     _Remedy(("files/*",), "give the file another name"),
@@ -229,7 +229,7 @@ def _other_changes(inspection: HostInspection, target: Target) -> Iterator[Chang
     gets_balancer = needs_balancer and HAPROXY_MANIFEST not in facts.manifests
     port = target.inputs.endpoint_port
     if gets_balancer and port in facts.listening:
-        yield Change(f"ports/{port}", obstacle="another program listens at the port of the host's load balancer")
+        yield Change(f"ports/{port}", obstacle="another process listens at the port of the host's load balancer")
     for path in inspection.obstacles:
         yield Change(f"files/{path.lstrip('/')}", obstacle="the image needs its place")
     for path in inspection.cri_drop_ins if target.has_containerd_1 else ():

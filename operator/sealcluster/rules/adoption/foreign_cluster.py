@@ -222,11 +222,11 @@ class ForeignCluster:
             missing += [f"{name}:{path}" for path in OWN_FILES if path not in inspection.keys]
             chains += [f"{name}:{file}" for file in inspection.chains]
         if missing:
-            failure = f"the authority is external: missing are {abbreviated(missing)}"
+            failure = f"the CA is external, and these files are missing: {abbreviated(missing)}"
             return report_line("authorities", failure, "put these files on every control-plane host")
         if chains:
             failure = f"SealCluster cannot renew certificates with a chain: {abbreviated(chains)}"
-            remedy = "let clients trust the cluster's own authority, and keep only the first certificate in these files, on workers too"
+            remedy = "let clients trust the cluster's own CA, and keep only the first certificate in these files, on workers too"
             return report_line("authorities", failure, remedy)
         if not self.first.rsa_service_accounts:
             failure = "the key of the service accounts is not RSA"
@@ -235,7 +235,7 @@ class ForeignCluster:
         other_authority = [name for name, host in self.hosts.items() if host.authority != self.first.authority]
         differing = dict.fromkeys(other_keys + other_authority)
         if differing:
-            failure = f"other authorities or keys are on {abbreviated(differing)}"
+            failure = f"other CAs or keys are on {abbreviated(differing)}"
             return report_line("authorities", failure, "give all hosts the same files")
         return report_line("authorities")
 

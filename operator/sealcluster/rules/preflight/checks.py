@@ -40,7 +40,7 @@ MAX_BEHIND_SIGNER = 300.0 - MAX_SKEW
 
 Certificates are valid from five minutes before their signing.
 """
-SIGNER = "the computer that runs SealCluster"
+SIGNER = "the machine that runs SealCluster"
 CGROUP_V2_SINCE = 35
 """Kubernetes minor from which kubelet refuses cgroup v1, unless its configuration has ``failCgroupV1: false``."""
 
@@ -195,7 +195,7 @@ def _check_clocks(view: ClusterView, observed: Observed) -> Iterator[Check]:
             value=f"{reference_skew:+.0f} s",
             limit=f"{MAX_SKEW:.0f} s",
             message=f"the hosts' clocks are {_describe_skew(reference_skew)} {SIGNER} and signs their certificates",
-            remedy="run a time service (chrony, systemd-timesyncd) on the hosts and on that computer",
+            remedy="run a time service (chrony, systemd-timesyncd) on the hosts and on that machine",
         )
     for host, facts in observed:
         skew = facts.skew - reference_skew
@@ -254,7 +254,7 @@ def _check_name_length(view: ClusterView, host: HostView, facts: HostFacts) -> I
     Validation refuses such names of control-plane hosts. Workers with them join and work, and clusters may have some.
     """
     if len(host.name) > MAX_NAME_IN_CERTIFICATE:
-        consequence = "the cluster's certificate authorities cannot be replaced on this host"
+        consequence = "the cluster's CAs cannot be rotated on this host"
         yield Check(
             host.name,
             "name",

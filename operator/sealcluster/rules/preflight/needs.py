@@ -103,7 +103,7 @@ def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterat
             "noexec",
             ok=False,
             value=" ".join(facts.noexec),
-            message=f"programs cannot run from {directories}: the file system is mounted with noexec",
+            message=f"binaries cannot run from {directories}: the file system is mounted with noexec",
             remedy="remove noexec from that mount in /etc/fstab and remount it, or mount another file system there",
         )
 

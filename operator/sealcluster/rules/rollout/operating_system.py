@@ -53,7 +53,7 @@ def reason_to_await_reboot(view: ClusterView, host: HostView) -> Wait | None:
         return waits.for_time("it to reboot")
     if _reboot_due(view, host):
         if _shutdown_is_blocked(host):
-            text = "a program that blocks its reboot, such as a package manager (systemd-inhibit --list)"
+            text = "a process that blocks its reboot, such as a package manager (systemd-inhibit --list)"
         else:
             text = "its operating system to stop asking for a reboot, because it has rebooted already"
         return waits.for_person(text, waits.OWN_HOST)

@@ -206,7 +206,7 @@ class UpdateQueue:
             return None
         if not begins_with_drain(view, host) or needed_patch(view, host):
             return None
-        return waits.for_time("a look at what would block its drain")
+        return waits.for_time("a check of what would block its drain")
 
     # --- what is the same for all hosts -------------------------------------------------------------------------------
     @cached_property
@@ -313,11 +313,11 @@ def _reason_to_await_copy(view: ClusterView) -> Wait | None:
 def _reason_to_await_upgrade_checks(view: ClusterView) -> Wait | None:
     """Return the wait for a check against the next Kubernetes version, or None once all have been made."""
     if flag_check.lacks_stored_settings(view):
-        return waits.for_time("a look at the settings that kubeadm has stored")
+        return waits.for_time("a check of the settings that kubeadm has stored")
     if flag_check.result(view) is None:
         return waits.for_step("the check of flags and feature gates", "rollout", action=flag_check.CHECK_ACTION)
     if must_ask_api_servers(view):
-        return waits.for_time("a look at the deprecated APIs in use")
+        return waits.for_time("a check of the deprecated APIs in use")
     return None
 
 

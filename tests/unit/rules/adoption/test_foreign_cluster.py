@@ -99,7 +99,7 @@ def test_a_healthy_cluster_has_no_findings_and_keeps_its_settings():
         ({"chains": ("ca.crt",)}, "cannot renew certificates with a chain: m1:ca.crt"),
         ({"node": replace(NODE, address="10.244.1.10")}, "networking.podSubnet 10.244.0.0/16 contains the address of m1"),
         ({"manifests": {"etcd": RESTORED_BY_HAND}}, "etcd's /var/lib/etcd is /var/lib/restored on the host"),
-        ({"keys": {}}, "the authority is external"),
+        ({"keys": {}}, "the CA is external"),
         ({"stored": {"kubernetesVersion": "v1.31.0"}}, "an upgrade is half done"),
         ({"node": replace(NODE, version="v1.29.1")}, "an upgrade is half done"),
         ({"node": replace(NODE, name="m2")}, "not reached"),
