@@ -75,8 +75,23 @@ nav:
   - Cluster images: images.md
   - Making a cluster image: making-images.md
   - Performance: performance.md
-- Develop:
+- Design notes:
   - Architecture: design/architecture.md
   - Threat model: design/threat-model.md
   - Simulation: design/simulation.md
   - Tests on lab machines: design/testing.md
+  - Exact rules:
+    - Hosts: design/hosts.md
+    - Operator: design/operator.md
+    - Self-management: design/self-management.md
+    - Registry and image cache: design/registry.md
+    - Network health checks: design/network-checks.md
+    - Conversion: design/conversion.md
+    - Charts and values: design/charts.md
+    - Changes of add-ons: design/add-on-changes.md
+    - Upgrades and rollouts: design/rollouts.md
+    - Choice of versions: design/version-choice.md
+    - Kubelet and etcd settings: design/settings.md
+    - Node fencing: design/fencing.md
+    - Snapshots and restores: design/recovery.md
+    - Image format: design/image-format.md

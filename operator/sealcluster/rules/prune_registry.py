@@ -1,4 +1,4 @@
-"""Decide which deliveries a registry no longer needs. See "What the registry keeps" in docs/concepts.md.
+"""Decide which deliveries a registry no longer needs. See "Garbage collection" in docs/design/registry.md.
 
 Deleting too little is harmless and too much is a loss, so whatever is unknown counts as a need.
 """

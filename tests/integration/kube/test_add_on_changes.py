@@ -224,11 +224,11 @@ async def remove(twins):
 
 
 def test_the_manual_lists_the_differences_that_these_tests_show():
-    table = (ROOT / "docs/add-on-changes.md").read_text().partition("## Differences from Helm")[2]
+    table = (ROOT / "docs/design/add-on-changes.md").read_text().partition("## Differences from Helm")[2]
     topics = [" ".join(line.split("|")[1].split()[:3]) for line in table.splitlines() if line.startswith("| ")]
     shown = [
-        "definitions in the",
-        "claims, volumes, namespaces",
+        "CRDs in the",
+        "PVCs, volumes, namespaces",
         "an object of",
         "a failed first",
         "fields that a",
