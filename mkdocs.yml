@@ -21,65 +21,63 @@ validation:
   links: {not_found: warn, anchors: warn, absolute_links: warn, unrecognized_links: warn}
 nav:
 - Home: index.md
-- Disaster recovery: disaster-recovery.md
 - Start:
   - Support and limits: choosing.md
+  - Host requirements: hosts.md
+  - SSH access: ssh.md
   - Quickstart: quickstart.md
-  - A cluster from Git: argocd-tutorial.md
+  - "Tutorial: a cluster from Git": argocd-tutorial.md
   - Concepts: concepts.md
   - Production checklist: production.md
-  - Coming from sealos: from-sealos.md
-  - Adopt a running cluster: adoption.md
 - Install:
-  - Releases: releases.md
-  - The operator: operator.md
-  - A cluster that manages itself: self-managed.md
-  - Air gap: airgap.md
-  - Without the sources of images: kept-images.md
+  - Operator: operator.md
+  - Self-managed clusters: self-managed.md
   - GitOps: gitops.md
   - Many clusters in Git: fleet.md
-  - Upgrading SealCluster: upgrading.md
-- Prepare:
-  - Hosts: hosts.md
-  - SSH: ssh.md
-  - Addresses: addresses.md
-  - Control-plane address: control-plane-address.md
-  - Pod network: pod-network.md
-  - Hardening: security.md
-- Run workloads:
-  - Add-ons: add-ons.md
-  - Changes of add-ons: add-on-changes.md
+  - High availability and the VIP: control-plane-address.md
+  - Pod network (CNI): pod-network.md
+  - Node IP addresses: addresses.md
+  - Air gap and HTTP proxies: airgap.md
+  - Adopt an existing cluster: adoption.md
+  - Migrate from sealos: from-sealos.md
+- Workloads:
+  - Add-ons and Helm charts: add-ons.md
+  - Change an add-on safely: add-on-changes.md
   - Storage: storage.md
-  - Ingress and load balancers: ingress.md
-  - Certificates from cert-manager: cert-manager.md
+  - Ingress and TLS: ingress.md
+  - cert-manager: cert-manager.md
   - Private registries: registries.md
-  - Logins for people: logins.md
+  - Authentication and audit: logins.md
 - Operate:
-  - Change a running cluster: operations.md
-  - Stay current: upgrade-command.md
-  - Upgrades and settings: upgrades.md
-  - Dead hosts: dead-hosts.md
-  - Kubelet settings: kubelet.md
-  - Certificates: certificates.md
-  - Backups: backups.md
-  - Delete a cluster: delete.md
-- Diagnose:
   - Troubleshooting: troubleshooting.md
-  - Runbooks: runbooks.md
+  - Scaling and maintenance: operations.md
+  - Upgrade Kubernetes and the OS: upgrades.md
+  - The upgrade command: upgrade-command.md
+  - Kubelet and control-plane settings: kubelet.md
+  - Node fencing: dead-hosts.md
+  - Certificates and CA rotation: certificates.md
+  - Hardening: security.md
+  - Snapshots and backups: backups.md
+  - Disaster recovery: disaster-recovery.md
   - Live page: ui.md
+  - Delete a cluster: delete.md
 - Reference:
-  - Command line: cli.md
+  - CLI: cli.md
   - API: api.md
   - Reasons: reasons.md
+  - Runbooks: runbooks.md
   - Metrics: metrics.md
   - Cluster images: images.md
-  - Making a cluster image: making-images.md
-  - Performance: performance.md
+  - Make a cluster image: making-images.md
+  - Image cache on the hosts: kept-images.md
+  - Releases: releases.md
+  - Upgrade notes: upgrading.md
 - Design notes:
   - Architecture: design/architecture.md
   - Threat model: design/threat-model.md
   - Simulation: design/simulation.md
   - Tests on lab machines: design/testing.md
+  - Performance: performance.md
   - Exact rules:
     - Hosts: design/hosts.md
     - Operator: design/operator.md

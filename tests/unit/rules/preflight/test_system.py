@@ -198,6 +198,6 @@ def test_the_manual_names_the_replacement_of_every_check_that_is_switched_off():
     scripts = "".join(file.read_text() for file in Path(str(resources.files("sealcluster.host"))).rglob("*.sh"))
     lists = re.findall(r"(?:ignored|--ignore-preflight-errors)=(\S+)", scripts)
     ignored = {name for text in lists for name in re.findall(r"(?:^|,)([A-Z][A-Za-z]+)", text)}
-    manual = (Path(__file__).parents[4] / "docs/design/hosts.md").read_text().partition("that are switched off")[2]
+    manual = (Path(__file__).parents[4] / "docs/design/hosts.md").read_text().partition("that are skipped")[2]
     assert "SystemVerification" in ignored
     assert {name for name in ignored if f"`{name}`" not in manual} == set()
