@@ -92,4 +92,6 @@ nav:
     - Kubelet and etcd settings: design/settings.md
     - Node fencing: design/fencing.md
     - Snapshots and restores: design/recovery.md
+    - Certificates: design/certificates.md
+    - Argo CD: design/argocd.md
     - Image format: design/image-format.md
