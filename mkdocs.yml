@@ -12,7 +12,7 @@ extra_css: [style.css]
 plugins: [search]
 markdown_extensions:
 - attr_list
-- pymdownx.highlight
+- pymdownx.highlight: {pygments_lang_class: true}
 - pymdownx.superfences
 - tables
 - toc: {permalink: true}
