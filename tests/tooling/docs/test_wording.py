@@ -28,7 +28,7 @@ AVOIDED = {
     "kept images": r"kept images",
 }
 """The words that the list avoids, with their patterns. No pattern can tell the meanings of "take over" and "take back" apart."""
-NOT_REWORDED = {DOCS / "cli.md", DOCS / "design/architecture.md", DOCS / "design/simulation.md"}
+NOT_REWORDED = {DOCS / "design/architecture.md", DOCS / "design/simulation.md"}
 """These pages do not follow the word list yet."""
 BEFORE_LIST, _, _REST = (ROOT / "CONTRIBUTING.md").read_text().partition("### Word list")
 WORD_LIST, _, AFTER_LIST = _REST.partition("\n## ")
