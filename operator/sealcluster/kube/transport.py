@@ -172,7 +172,7 @@ class Transport:
             raise Unavailable(f"{doing}: no answer from {self.server} within {seconds:g} s") from error
         except (aiohttp.ClientError, OSError) as error:
             self._record_break(url)
-            raise Unavailable(f"{doing}: {error or type(error).__name__}") from error
+            raise Unavailable(f"{doing}: {str(error) or type(error).__name__}") from error
         except RuntimeError as error:
             if not self._closed:
                 raise

@@ -313,7 +313,7 @@ def _cause(error: BaseException) -> str:
     number = getattr(reason, "errno", 0)
     if number in errno.errorcode:  # asyncio says "Connect call failed" for all of them
         return os.strerror(number)
-    return str(reason or error or type(error).__name__)[:200]
+    return (str(reason or error) or type(error).__name__)[:200]
 
 
 def _delay(response: aiohttp.ClientResponse) -> float | None:
