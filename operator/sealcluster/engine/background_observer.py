@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from sealcluster.core.view import ClusterView
-from sealcluster.engine.image_use import observe_image_use
+from sealcluster.engine.monitors.image_use import observe_image_use
 from sealcluster.engine.observer import Observer
 from sealcluster.phases.prune_registry import wanted_listing
 

@@ -29,9 +29,9 @@ from sealcluster.engine.backup_store import BackupStore
 from sealcluster.engine.bmc_access import RefusedLogins
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
-from sealcluster.engine.gate_monitor import GateMonitor
 from sealcluster.engine.masking import LearningReader
-from sealcluster.engine.network_monitor import NetworkMonitor
+from sealcluster.engine.monitors.gates import GateMonitor
+from sealcluster.engine.monitors.network import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.engine.state_store import StateStore

@@ -17,12 +17,14 @@ from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
+from sealcluster.core.unknown import UNKNOWN
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
-from sealcluster.engine.cluster_probes import ClusterProbes, network_objects
 from sealcluster.engine.connections import remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.monitors.cluster import ClusterProbes
+from sealcluster.engine.monitors.polled import attempt
 from sealcluster.engine.observations import Observation
 from sealcluster.engine.observed_certificates import check_host_certificates
 from sealcluster.rules.missing_inputs import text_problems
@@ -128,8 +130,8 @@ class Observer(Knowledge):
         cluster = await workload.facts()
         if not cluster.reachable:
             return
-        objects = await network_objects(workload)
-        if objects is not None:
+        objects = await attempt("reading the objects of the pod network", workload.network_objects())
+        if objects is not UNKNOWN:
             self.network.follow(self.desired.spec, self.state, cluster, built_in=self.has_built_in_network())
             self.network.saw_objects(objects, began)
 
@@ -377,8 +379,8 @@ class Observer(Knowledge):
             return
         if not self.cluster.reachable:
             return
-        objects = await network_objects(self.workload())
-        if objects is None:
+        objects = await attempt("reading the objects of the pod network", self.workload().network_objects())
+        if objects is UNKNOWN:  # the next observation tries again
             return
         self.network.saw_objects(objects, began)
         if self.retried_at == retried_at and not self.network_verdict().lacks_objects:

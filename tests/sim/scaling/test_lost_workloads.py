@@ -6,13 +6,14 @@ import pytest
 
 from labkit.age import other_warnings
 from sealcluster.core.objects import ObjectId
-from sealcluster.engine.lost_claims import POLL_SECONDS
+from sealcluster.engine.monitors.volumes import POLL_SECONDS, VolumeMonitor
 from sealcluster.phases.steps.lost_host import LONGEST_WAIT
 from sim.scaling.test_scale_lost import gone
 from sim.simulate import cluster, simulate
 from simulator.model.lost_nodes import ATTACHMENT, add_attached_pod, held_by
 from simulator.model.objects import ObjectApi
 from simulator.model.volumes import add_local_volume
+from simulator.model.workload import ModelWorkload
 
 POD = ("v1", "Pod")
 AFRESH = (
@@ -102,5 +103,28 @@ def test_nobody_is_told_to_delete_the_claims_of_a_host_that_is_back():
         report = await sim.apply(cluster("m1", "w1"))
         assert (other_warnings(report.view), report.view.state.lost_claims) == ((), {})
         assert sim.kube.nodes["w1"].taints == ()
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_one_observation_lists_the_volumes_once_for_a_host_that_is_dead_and_leaves(monkeypatch):
+    listings = []
+    list_objects = ModelWorkload.list_objects
+
+    async def noted(workload, api_version, kind, *rest):
+        if kind == "PersistentVolume":
+            listings.append(asyncio.current_task())
+        return await list_objects(workload, api_version, kind, *rest)
+
+    async def scenario(sim):
+        await sim.settled()
+        add_local_volume(ObjectApi(sim.model, sim.kube), "w1", "data-db-0", pod="db-0")
+        await lose(sim, "w1", cluster("m1"))
+        await sim.until(lambda r: "w1" in r.view.cluster.held_up)
+        monkeypatch.setattr(ModelWorkload, "list_objects", noted)
+        facts = await VolumeMonitor(sim.operators[-1].engine._observer).observe(sim.last.view.cluster)
+        assert list(facts.local_volumes) == ["w1"]
+        assert list(facts.held_up) == ["w1"]
+        assert listings.count(asyncio.current_task()) == 1
 
     simulate(cluster("m1", "w1"), scenario)

@@ -6,7 +6,7 @@ import pytest
 
 from labkit.age import other_warnings
 from sealcluster.core.facts import DeprecatedApi
-from sealcluster.engine.deprecated_apis import ASK_AGAIN_SECONDS
+from sealcluster.engine.monitors.upgrade import ASK_AGAIN_SECONDS
 from sim.simulate import cluster, job_runs, simulate
 from sim.updates.common import Watch, images, push, versions
 from simulator.model.programs import CRASHING_FLAG, DROPPED_FLAG, DROPPED_GATES

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
@@ -27,10 +26,9 @@ from sealcluster.core.ports import Workload
 from sealcluster.core.state import RestoreRecord
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.monitors.polled import attempt
 from sealcluster.rules.add_ons.consent import second_installation
 from sealcluster.rules.add_ons.state import REPORT_TIME
-
-log = logging.getLogger("sealcluster.engine")
 
 WORKLOAD_SECONDS = 40.0
 """Time between two readings of the workloads of an add-on that is ready."""
@@ -73,10 +71,7 @@ class AddOnMonitor:
         names = self._names()
         self._readings = {name: reading for name, reading in self._readings.items() if name in names}
         for name in names:
-            try:
-                await self._observe(name, cluster)
-            except SealError as error:  # the next observation tries again
-                log.warning("observing the add-on %s: %s", name, error)
+            await attempt(f"observing the add-on {name}", self._observe(name, cluster))  # the next observation tries again
         return {name: reading.facts for name, reading in self._readings.items()}
 
     def _names(self) -> list[str]:

@@ -1,0 +1,123 @@
+"""Observes the new cluster's API: its Nodes each time, and what costs more requests only when it is due."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.unknown import UNKNOWN
+from sealcluster.core.view import ClusterView
+from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.monitors.add_ons import AddOnMonitor
+from sealcluster.engine.monitors.polled import Polled, attempt
+from sealcluster.engine.monitors.upgrade import DeprecatedApis, StoredSettings
+from sealcluster.engine.monitors.volumes import VolumeMonitor
+
+NODES_SETTLE = 60.0
+"""Seconds after the last change of the ready nodes during which their kubelets may still ask for certificates."""
+REQUEST_CHECK_SECONDS = 300.0
+"""Time between checks for renewal requests. A kubelet waits 15 minutes for an answer before it asks again."""
+BLOCKER_CHECK_SECONDS = 120.0
+"""Time between checks for what would block planned drains."""
+BLOCKER_CHECK_HOSTS = 10
+"""Largest number of hosts whose planned drains are checked."""
+
+
+class ClusterProbes:
+    """Gathers the facts of the cluster's API, and remembers when each costly request was last made."""
+
+    def __init__(self, known: Knowledge) -> None:
+        self._known = known
+        self._add_ons = AddOnMonitor(known)
+        self._deprecated_apis = DeprecatedApis(known)
+        self._volumes = VolumeMonitor(known)
+        self._stored_settings = StoredSettings(known)
+        self._requests = Polled[tuple[ServingRequest, ...]](
+            "listing the CSRs of kubelets", REQUEST_CHECK_SECONDS, retry=REQUEST_CHECK_SECONDS
+        )
+        self._undecided: tuple[ServingRequest, ...] = ()
+        self._blockers = Polled[dict[str, tuple[str, ...]]]("looking for what would block drains", BLOCKER_CHECK_SECONDS)
+        self._ready_nodes: frozenset[str] = frozenset()
+        self._nodes_changed_at = float("-inf")
+
+    def forget(self) -> None:
+        """Make the next observation read add-ons, local volumes and the blockers of planned drains again."""
+        self._add_ons.forget()
+        self._volumes.forget()
+        self._blockers.expire()
+
+    async def facts(self) -> ClusterFacts:
+        """Observe the cluster's API, and return its facts. They are empty while the cluster does not exist."""
+        known = self._known
+        facts = ClusterFacts()
+        if known.pki is not None and known.control_plane_view().joined_control_plane:
+            facts = await known.workload().facts()
+        if not facts.reachable:
+            return facts
+        if known.state.hardened:
+            facts = replace(facts, serving_requests=await self._serving_requests(facts))
+        view = known.control_plane_view()
+        if _joins_during_upgrade(view):
+            version = await attempt("reading kubeadm's configuration", known.workload().kubeadm_version())
+            facts = replace(facts, kubeadm_version="" if version is UNKNOWN else version)
+        facts = replace(
+            facts,
+            deprecated_apis=await self._deprecated_apis.observe(view, facts),
+            stored_settings=await self._stored_settings.observe(view),
+            drain_blockers=await self._drain_blockers(known.to_drain[:BLOCKER_CHECK_HOSTS]),
+        )
+        facts = await self._volumes.observe(facts)
+        return replace(facts, add_ons=await self._add_ons.observe(facts))
+
+    async def _serving_requests(self, facts: ClusterFacts) -> tuple[ServingRequest, ...]:
+        """Return the kubelets' requests for serving certificates, or the last known ones if listing them fails.
+
+        Kubelets ask when they first start, and again months later. So the requests are listed often only while Nodes
+        change.
+        """
+        now = monotonic()
+        ready = frozenset(name for name, node in facts.nodes.items() if node.ready)
+        if ready != self._ready_nodes:
+            self._ready_nodes = ready
+            self._nodes_changed_at = now
+        nodes_are_changing = len(ready) < len(facts.nodes) or now - self._nodes_changed_at < NODES_SETTLE
+        if nodes_are_changing or self._undecided:
+            self._requests.expire()
+        found = await self._requests.get(self._list_requests)
+        if found is not UNKNOWN:
+            self._undecided = found
+        return self._undecided
+
+    async def _list_requests(self) -> tuple[ServingRequest, ...]:
+        return await self._known.workload().serving_requests()
+
+    async def _drain_blockers(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
+        """Return what would block the planned drains, by host.
+
+        The answer is reused for a few minutes, because it takes a request for each pod.
+        """
+
+        async def read() -> dict[str, tuple[str, ...]]:
+            return {name: await self._blockers_on(name) for name in names}
+
+        has_new_host = not set(names) <= self._known.cluster.drain_blockers.keys()
+        if has_new_host:
+            self._blockers.expire()
+        found = await self._blockers.get(read)
+        return {} if found is UNKNOWN else {name: found[name] for name in names if name in found}
+
+    async def _blockers_on(self, name: str) -> tuple[str, ...]:
+        """Return what would block the drain of one host; nothing if that cannot be read, because the drain itself reports it."""
+        drain = self._known.desired.spec.rollout.drain
+        reading = self._known.workload().drain_blockers(name, force=drain.force, empty_dir=drain.delete_empty_dir_data)
+        found = await attempt(f"looking for what would block the drain of {name}", reading)
+        return () if found is UNKNOWN else found
+
+
+def _joins_during_upgrade(view: ClusterView) -> bool:
+    """Return True if a control-plane host has yet to join while another one is outdated."""
+    if all(view.joined(host) for host in view.control_plane):
+        return False
+    return bool(view.updates.outdated_control_plane)
