@@ -138,7 +138,4 @@ async def connect(target: BmcTarget, open_tunnel: OpenTunnel, *, trusted: bool) 
         raise failure(target, "that is neither an address nor a name", CHECK_ENTRY, TerminalError) from error
     connector = BmcConnector(target, open_tunnel, trusted=trusted)
     async with aiohttp.ClientSession(connector=connector, cookie_jar=aiohttp.DummyCookieJar(), auto_decompress=False) as session:
-        try:
-            yield Client(target, origin, session)
-        finally:
-            connector.abort()
+        yield Client(target, origin, session)

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
 import socket
 import ssl
 from collections.abc import Awaitable, Callable
-from typing import Any
 
 import aiohttp
 from aiohttp.client_proto import ResponseHandler
@@ -17,6 +15,7 @@ from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.ports import Bastion
 from sealcluster.core.ports.power import BmcTarget
 from sealcluster.images.registry.addresses import LocalAddressBlocked, is_local_address, open_remote_socket
+from sealcluster.tunnelling import Connect, TunnellingConnector
 
 OpenTunnel = Callable[[Bastion, str, int], Awaitable[socket.socket]]
 
@@ -31,7 +30,7 @@ def failure(target: BmcTarget, cause: str, remedy: str = "", kind: type[SealErro
     return kind(message, reason=Reason.BMC_UNAVAILABLE, host=target.host, remedy=remedy)
 
 
-class BmcConnector(aiohttp.TCPConnector):
+class BmcConnector(TunnellingConnector):
     """Opens a new connection for each request, because some BMCs fail on lasting ones.
 
     Unless the target is `trusted`, local and link-local addresses are refused. A jump host resolves names itself, so there only the address
@@ -40,29 +39,16 @@ class BmcConnector(aiohttp.TCPConnector):
 
     def __init__(self, target: BmcTarget, open_tunnel: OpenTunnel, *, trusted: bool) -> None:
         self._target, self._open_tunnel, self._trusted = target, open_tunnel, trusted
-        self._tls = _tls_context(target)
-        self._opened: list[asyncio.Transport] = []
-        super().__init__(ssl=self._tls, force_close=True, socket_factory=None if trusted else open_remote_socket)
+        super().__init__(_tls_context(target), force_close=True, socket_factory=None if trusted else open_remote_socket)
 
-    def abort(self) -> None:
-        """End all connections at once, without waiting for the BMC's part of the TLS shutdown."""
-        for transport in self._opened:
-            # Python 3.11.2, which Debian 12 has, cannot abort a TLS transport that was closed twice. That one has ended.
-            if getattr(transport, "_ssl_protocol", None) is not None:
-                transport.abort()
-
-    async def _create_connection(
-        self,
-        req: aiohttp.ClientRequest,
-        traces: list[Any],
-        timeout: aiohttp.ClientTimeout,  # noqa: ASYNC109 - the signature is that of aiohttp
-    ) -> ResponseHandler:
+    async def choose_way(self, request: aiohttp.ClientRequest, direct: Connect) -> ResponseHandler:
+        """Connect through the jump host if the BMC has one, and check the certificate."""
         target = self._target
         try:
             if not self._trusted and is_local_address(target.address):
                 raise LocalAddressBlocked
             if target.bastion is None:
-                protocol = await super()._create_connection(req, traces, timeout)
+                protocol = await direct()
             else:
                 protocol = await self._through(target.bastion)
         except aiohttp.ClientConnectorCertificateError as error:
@@ -71,7 +57,7 @@ class BmcConnector(aiohttp.TCPConnector):
             raise _not_connected(target, error.os_error) from error
         except OSError as error:
             raise _not_connected(target, error) from error
-        self._accept(protocol.transport)
+        self._accept(protocol)
         return protocol
 
     async def _through(self, bastion: Bastion) -> ResponseHandler:
@@ -80,17 +66,17 @@ class BmcConnector(aiohttp.TCPConnector):
             connected = await self._open_tunnel(bastion, target.address, target.port)
         except SealError as error:
             raise failure(target, error.message, error.remedy) from error
-        _, protocol = await self._loop.create_connection(self._factory, sock=connected, ssl=self._tls, server_hostname=target.address)
-        return protocol
+        return await self.handshake(connected, target.address)
 
-    def _accept(self, transport: asyncio.Transport | None) -> None:
-        """Raise unless the connection has the certificate with the target's fingerprint, if it names one."""
-        target = self._target
+    def _accept(self, protocol: ResponseHandler) -> None:
+        """End the connection and raise, unless it has the certificate with the target's fingerprint, if that names one."""
+        target, transport = self._target, protocol.transport
         if transport is None or transport.is_closing():
+            protocol.close()
             raise failure(target, "it has closed the connection")
-        self._opened.append(transport)
         presented = hashlib.sha256(transport.get_extra_info("ssl_object").getpeercert(binary_form=True) or b"").hexdigest()
         if target.fingerprint and presented != target.fingerprint:
+            protocol.close()
             raise failure(
                 target,
                 f"its certificate has the fingerprint {presented}, not {target.fingerprint}",

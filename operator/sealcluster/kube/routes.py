@@ -9,20 +9,18 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
+import ssl
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from functools import partial
-from typing import Any
 
 import aiohttp
 from aiohttp.client_proto import ResponseHandler
 
 from sealcluster.core.errors import SealError
+from sealcluster.tunnelling import Connect, TunnellingConnector
 
 HEAD_START = 1.0
 """Seconds without an answer on the direct way, after which the tunnel is tried too."""
-
-Connect = Callable[[], Awaitable[ResponseHandler]]
 
 log = logging.getLogger(__name__)
 
@@ -115,35 +113,18 @@ def _discard(attempt: Attempt) -> None:
         attempt.result().close()
 
 
-class _AbortedOnClose(ResponseHandler):
-    """A connection that does not wait for the server's part of the TLS shutdown.
-
-    aiohttp forgets the connection of a request that is given up. With a silent server, it would outlive its pool.
-    """
-
-    def close(self) -> None:
-        self.abort()
-
-
-class RoutingConnector(aiohttp.TCPConnector):
+class RoutingConnector(TunnellingConnector):
     """A connection pool that follows `routes`, which are by address and port. All other servers are reached directly."""
 
-    def __init__(self, routes: dict[tuple[str, int], Route], **settings: Any) -> None:
-        super().__init__(**settings)
-        self._routes, self._tls = routes, settings["ssl"]
-        handler: type[ResponseHandler] = _AbortedOnClose
-        self._factory = partial(handler, loop=self._loop)
+    def __init__(self, routes: dict[tuple[str, int], Route], tls: ssl.SSLContext, limit: int) -> None:
+        super().__init__(tls, limit=limit)
+        self._routes = routes
 
-    async def _create_connection(
-        self,
-        req: aiohttp.ClientRequest,
-        traces: list[Any],
-        timeout: aiohttp.ClientTimeout,  # noqa: ASYNC109 - the signature is that of aiohttp
-    ) -> ResponseHandler:
-        connect = super()._create_connection
-        route = self._routes.get((req.url.host or "", req.url.port or 0))
+    async def choose_way(self, request: aiohttp.ClientRequest, direct: Connect) -> ResponseHandler:
+        """Connect on the server's route, or directly if it has no tunnel."""
+        route = self._routes.get((request.url.host or "", request.url.port or 0))
         if route is None or (tunnel := route.tunnel) is None:
-            return await connect(req, traces, timeout)
+            return await direct()
 
         async def through_tunnel() -> ResponseHandler:
             try:
@@ -152,8 +133,6 @@ class RoutingConnector(aiohttp.TCPConnector):
                 raise ServerDown(str(error)) from error
             except SealError as error:
                 raise TunnelFailed(f"{error.message}; {error.remedy}" if error.remedy else error.message) from error
-            name = req.server_hostname or req.url.host
-            _, protocol = await self._loop.create_connection(self._factory, sock=connected, ssl=self._tls, server_hostname=name)
-            return protocol
+            return await self.handshake(connected, request.server_hostname or request.url.host)
 
-        return await route.connect(lambda: connect(req, traces, timeout), through_tunnel)
+        return await route.connect(direct, through_tunnel)

@@ -57,7 +57,7 @@ class _Rest(RESTClientObject):
         self.routes: dict[tuple[str, int], Route] = {}
 
     def _create_connector(self) -> aiohttp.TCPConnector:
-        return RoutingConnector(self.routes, limit=self.maxsize, ssl=self.ssl_context)
+        return RoutingConnector(self.routes, self.ssl_context, self.maxsize)
 
 
 class Transport:
