@@ -7,12 +7,13 @@ for the caller to handle.
 from __future__ import annotations
 
 import json
-from collections.abc import AsyncIterator, Mapping, Sequence
-from typing import Any
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from typing import Any, ParamSpec, TypeVar
 from urllib.parse import urlencode
 
 import stamina
 
+from sealcluster.core.errors import StateConflict
 from sealcluster.kube.errors import Answer, Conflict, Refused, Unavailable, error_of
 from sealcluster.kube.resources import PODS, Resource
 from sealcluster.kube.transport import Transport
@@ -30,12 +31,23 @@ PAGE = 250
 
 Object = dict[str, Any]
 
+P = ParamSpec("P")
+T = TypeVar("T")
+
 
 def should_retry(error: Exception) -> bool | float:
     """Retry decision for stamina: False, True (stamina's own delay), or the delay in seconds that the server asked for."""
     if not isinstance(error, Unavailable) or not error.retryable:
         return False
     return error.retry_after if error.retry_after is not None else True
+
+
+def on_conflict(attempts: int, *others: type[Exception]) -> Callable[[Callable[P, T]], Callable[P, T]]:
+    """Return a decorator that repeats a reading and its write at once, if somebody else has written in between.
+
+    `others` are further errors that mean so. The error of the last attempt is raised.
+    """
+    return stamina.retry(on=(StateConflict, *others), attempts=attempts, timeout=None, wait_initial=0, wait_jitter=0)
 
 
 class KubeClient:

@@ -18,13 +18,13 @@ from sealcluster.api import (
     parse,
 )
 from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
+from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.objects import field_at
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.sides import OF_THE_OPERATOR, Document, Side, Texts, document_of
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
-from sealcluster.kube.client import KubeClient
+from sealcluster.kube.client import KubeClient, on_conflict
 from sealcluster.kube.errors import Conflict, NotFound, Refused
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pivot import Handover, put_text, remove_text, resource_of
@@ -128,16 +128,11 @@ class OwnRecords:
         edited = {key: metadata.get(key) or {} for key in ("labels", "annotations")}
         return parse({"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": self._name, **edited}, "spec": spec})
 
+    @on_conflict(ATTEMPTS)
     async def _fence(self) -> None:
-        for attempt in range(1, ATTEMPTS + 1):
-            state, version = await self.management.load_state()
-            try:
-                if state is not None:
-                    await self.management.save_state(replace(state, fence=state.fence + 1, holder=self._holder), version)
-                return
-            except StateConflict:
-                if attempt == ATTEMPTS:
-                    raise
+        state, version = await self.management.load_state()
+        if state is not None:
+            await self.management.save_state(replace(state, fence=state.fence + 1, holder=self._holder), version)
 
     async def share(self, document: Document, texts: Texts) -> tuple[Document | None, Texts]:
         """Give the stopped SealCluster this document and these texts, so that kubectl and other state directories see them.

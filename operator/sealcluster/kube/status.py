@@ -9,7 +9,7 @@ from typing import Any
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock
-from sealcluster.kube.client import KubeClient, Object
+from sealcluster.kube.client import KubeClient, Object, on_conflict
 from sealcluster.kube.errors import Conflict, NotFound
 from sealcluster.kube.packed_status import pack, status_in, unpack
 from sealcluster.kube.resources import SEALCLUSTERS
@@ -136,34 +136,35 @@ class StatusWriter:
             self._wake.clear()
 
     async def _write(self, status: Mapping[str, Any]) -> None:
+        """Write the status, unless another operator has taken over."""
+        if self._foreign and self._ours is not None and not await self._ours():
+            return
+        self._foreign = False
+        await self._apply(status)
+
+    @on_conflict(CONFLICTS, NotFound)
+    async def _apply(self, status: Mapping[str, Any]) -> None:
         """Apply the status to the resourceVersion that we know.
 
         So it never reaches a new object with the same name; the API server ignores a UID in the body when applying a subresource. If another writer
         has changed the object, its new version is read first.
         """
-        if self._foreign and self._ours is not None and not await self._ours():
-            return
-        self._foreign = False
-        for attempt in range(1, CONFLICTS + 1):
-            if self._version is None:
-                current = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
-                if current is None or current["metadata"]["uid"] != self._uid:
-                    self.gone = True
-                    return
-                if self._ours is not None and self._differs(status_in(current)) and not await self._ours():
-                    return
-                self._version = current["metadata"]["resourceVersion"]
-            metadata = {"name": self._name, "namespace": self._namespace, "resourceVersion": self._version}
-            body: Object = {"metadata": metadata, "status": dict(status)}
-            try:
-                written = await self._client.apply(SEALCLUSTERS, body, self._namespace, subresource="status")
-            except (NotFound, Conflict):
-                self._version = None
-                if attempt == CONFLICTS:
-                    raise
-            else:
-                self._version = written["metadata"]["resourceVersion"]
+        if self._version is None:
+            current = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
+            if current is None or current["metadata"]["uid"] != self._uid:
+                self.gone = True
                 return
+            if self._ours is not None and self._differs(status_in(current)) and not await self._ours():
+                return
+            self._version = current["metadata"]["resourceVersion"]
+        metadata = {"name": self._name, "namespace": self._namespace, "resourceVersion": self._version}
+        body: Object = {"metadata": metadata, "status": dict(status)}
+        try:
+            written = await self._client.apply(SEALCLUSTERS, body, self._namespace, subresource="status")
+        except (NotFound, Conflict):
+            self._version = None
+            raise
+        self._version = written["metadata"]["resourceVersion"]
 
 
 def outline(status: Mapping[str, Any]) -> tuple[Any, ...]:

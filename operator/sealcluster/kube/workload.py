@@ -14,8 +14,8 @@ import socket
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
-from typing import TypeVar
+from functools import partial, wraps
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.deliveries import NamedImages
@@ -26,7 +26,7 @@ from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, Remains
 from sealcluster.kube import bootstrap_tokens, discovery
-from sealcluster.kube.client import KubeClient
+from sealcluster.kube.client import KubeClient, on_conflict
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
@@ -46,8 +46,9 @@ PROBE_SECONDS = 3.0
 """Time limit for a readiness probe of an API server."""
 REQUEST_SECONDS = 15.0
 PATCH_ATTEMPTS = 4
-"""Maximum attempts to patch a Node, because the kubelet and controllers write it too."""
+"""Maximum attempts to patch a Node, because the kubelet and controllers write and taint it too."""
 
+P = ParamSpec("P")
 T = TypeVar("T")
 
 log = logging.getLogger(__name__)
@@ -72,6 +73,18 @@ OpenTunnel = Callable[[HostTarget, str, int], Awaitable[socket.socket]]
 """(host, address, port) -> a connection from the host to the address. It raises what `routes.Route.tunnel` may raise."""
 
 
+def _with_client(
+    method: Callable[Concatenate[KubeWorkload, KubeClient, P], Awaitable[T]],
+) -> Callable[Concatenate[KubeWorkload, P], Coroutine[Any, Any, T]]:
+    """Give a method its first argument: a client for the first control-plane host that answers. See `KubeWorkload._call`."""
+
+    @wraps(method)
+    async def call(workload: KubeWorkload, /, *args: P.args, **named: P.kwargs) -> T:
+        return await workload._call(lambda client: method(workload, client, *args, **named))
+
+    return call
+
+
 class KubeWorkload:
     """The API of one cluster. `session` returns its connections, which open at first use and belong to `KubeWorkloads`."""
 
@@ -85,7 +98,7 @@ class KubeWorkload:
         """Nodes and readiness of the control plane. Never raises: if the API is down, `reachable` is False."""
         try:
             ready = await self._probe()
-            return await self._call(self._read_facts(ready)) if ready else ClusterFacts(error=await self._obstacle())
+            return await self._read_facts(ready) if ready else ClusterFacts(error=await self._obstacle())
         except TransientError as error:
             log.info("observing the cluster: %s", error)
         except SealError as error:  # the API refuses: right after `kubeadm init` its roles do not exist yet
@@ -121,72 +134,50 @@ class KubeWorkload:
         self._offer_tunnels(transport)
         return requested_apis(await KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=1).raw("/metrics"))
 
-    async def change_kubeadm_configuration(self, change: Callable[[str], str]) -> None:
+    @_with_client
+    async def change_kubeadm_configuration(self, client: KubeClient, change: Callable[[str], str]) -> None:
         """Change the ClusterConfiguration in the ConfigMap kubeadm-config, if the cluster has one."""
+        found = await client.find(CONFIGMAPS, "kubeadm-config", "kube-system")
+        stored = ((found or {}).get("data") or {}).get("ClusterConfiguration", "")
+        if found is not None and (changed := change(stored)) != stored:
+            patch = {"metadata": {"resourceVersion": found["metadata"]["resourceVersion"]}, "data": {"ClusterConfiguration": changed}}
+            await client.patch(CONFIGMAPS, "kubeadm-config", patch, "kube-system")
 
-        async def write(client: KubeClient) -> None:
-            found = await client.find(CONFIGMAPS, "kubeadm-config", "kube-system")
-            stored = ((found or {}).get("data") or {}).get("ClusterConfiguration", "")
-            if found is not None and (changed := change(stored)) != stored:
-                patch = {"metadata": {"resourceVersion": found["metadata"]["resourceVersion"]}, "data": {"ClusterConfiguration": changed}}
-                await client.patch(CONFIGMAPS, "kubeadm-config", patch, "kube-system")
-
-        await self._call(write)
-
-    async def ensure_token(self, token: str, ttl: float) -> None:
+    @_with_client
+    async def ensure_token(self, client: KubeClient, token: str, ttl: float) -> None:
         """Make the bootstrap token valid for at least `ttl` seconds. A new or renewed token is valid for twice as long."""
         now = self._clock.now()
         wanted = bootstrap_tokens.token_secret(token, now + 2 * ttl)
         name = wanted["metadata"]["name"]
+        found = await client.find(SECRETS, name, bootstrap_tokens.NAMESPACE)
+        if found is None:
+            await client.create(SECRETS, wanted, bootstrap_tokens.NAMESPACE)
+        elif not bootstrap_tokens.lasts_until(found, wanted, now + ttl):
+            await client.patch(SECRETS, name, {"data": wanted["data"]}, bootstrap_tokens.NAMESPACE)
 
-        async def ensure(client: KubeClient) -> None:
-            found = await client.find(SECRETS, name, bootstrap_tokens.NAMESPACE)
-            if found is None:
-                await client.create(SECRETS, wanted, bootstrap_tokens.NAMESPACE)
-            elif not bootstrap_tokens.lasts_until(found, wanted, now + ttl):
-                await client.patch(SECRETS, name, {"data": wanted["data"]}, bootstrap_tokens.NAMESPACE)
-
-        await self._call(ensure)
-
-    async def patch_node(self, name: str, labels: Mapping[str, str | None], taints: Sequence[Taint] | None) -> None:
+    @_with_client
+    @on_conflict(PATCH_ATTEMPTS)
+    async def patch_node(self, client: KubeClient, name: str, labels: Mapping[str, str | None], taints: Sequence[Taint] | None) -> None:
         """Set labels (None removes one). With `taints`, also set the complete list of taints that we manage, including the control plane's own.
 
         See `nodes.node_patch` for taints of others.
         """
+        if patch := node_patch(await client.get(NODES, name), labels, taints):
+            await client.patch(NODES, name, patch)
 
-        async def change(client: KubeClient) -> None:
-            for attempt in range(1, PATCH_ATTEMPTS + 1):
-                patch = node_patch(await client.get(NODES, name), labels, taints)
-                if not patch:
-                    return
-                try:
-                    await client.patch(NODES, name, patch)
-                    return
-                except Conflict:
-                    if attempt == PATCH_ATTEMPTS:
-                        raise
-
-        await self._call(change)
-
-    async def set_unschedulable(self, name: str, value: bool) -> None:
+    @_with_client
+    async def set_unschedulable(self, client: KubeClient, name: str, value: bool) -> None:
         """Cordon or uncordon. A Node that is cordoned already stays as it is, so that nobody takes it for ours."""
+        node = await client.get(NODES, name)
+        if bool((node.get("spec") or {}).get("unschedulable")) != value:
+            annotations = {CORDONED_ANNOTATION: "true" if value else None}
+            await client.patch(NODES, name, {"metadata": {"annotations": annotations}, "spec": {"unschedulable": value or None}})
 
-        async def change(client: KubeClient) -> None:
-            node = await client.get(NODES, name)
-            if bool((node.get("spec") or {}).get("unschedulable")) != value:
-                annotations = {CORDONED_ANNOTATION: "true" if value else None}
-                await client.patch(NODES, name, {"metadata": {"annotations": annotations}, "spec": {"unschedulable": value or None}})
-
-        await self._call(change)
-
-    async def unsettled_proxies(self) -> int:
+    @_with_client
+    async def unsettled_proxies(self, client: KubeClient) -> int:
         """The outdated pods of kube-proxy plus its unavailable ones; 0 in a cluster without it."""
-
-        async def read(client: KubeClient) -> int:
-            found = await client.find(DAEMON_SETS, "kube-proxy", "kube-system")
-            return 0 if found is None else unsettled_pods(found)
-
-        return await self._call(read)
+        found = await client.find(DAEMON_SETS, "kube-proxy", "kube-system")
+        return 0 if found is None else unsettled_pods(found)
 
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """One round of eviction. Returns the number of remaining pods and why the first one is blocked (empty if it is not)."""
@@ -202,35 +193,27 @@ class KubeWorkload:
         """Return the pods that would have to leave this Node."""
         return list(await self._call(lambda client: pods_on(client, node)))
 
-    async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
+    @_with_client
+    @on_conflict(PATCH_ATTEMPTS)
+    async def free_node(self, client: KubeClient, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         """One round of `lost_node.free_round`."""
-        return await self._change_taints(lambda client: free_round(client, name, uid, value))
+        return await free_round(client, name, uid, value)
 
-    async def return_node(self, name: str) -> None:
+    @_with_client
+    @on_conflict(PATCH_ATTEMPTS)
+    async def return_node(self, client: KubeClient, name: str) -> None:
         """Remove our out-of-service taint."""
-        await self._change_taints(lambda client: remove_our_taint(client, name))
+        await remove_our_taint(client, name)
 
-    async def _change_taints(self, change: Callable[[KubeClient], Awaitable[T]]) -> T:
-        async def repeated(client: KubeClient) -> T:
-            for _ in range(PATCH_ATTEMPTS - 1):
-                with suppress(Conflict):  # controllers taint the Node too
-                    return await change(client)
-            return await change(client)
-
-        return await self._call(repeated)
-
-    async def delete_node(self, name: str, uid: str) -> None:
+    @_with_client
+    async def delete_node(self, client: KubeClient, name: str, uid: str) -> None:
         """Delete the Node with this UID. Does nothing if it is gone or replaced by a new Node with the same name."""
-
-        async def delete(client: KubeClient) -> None:
-            try:
-                await client.delete(NODES, name, uid=uid)
-            except Conflict:
-                found = await client.find(NODES, name)
-                if found is not None and found["metadata"]["uid"] == uid:
-                    raise
-
-        await self._call(delete)
+        try:
+            await client.delete(NODES, name, uid=uid)
+        except Conflict:
+            found = await client.find(NODES, name)
+            if found is not None and found["metadata"]["uid"] == uid:
+                raise
 
     async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
         """Evict this pod of CoreDNS, so that it gets another Node."""
@@ -240,35 +223,26 @@ class KubeWorkload:
         finally:
             pool.dns.forget()
 
-    async def encrypt_secrets(self) -> None:
+    @_with_client
+    async def encrypt_secrets(self, client: KubeClient) -> None:
         """Send an empty patch for each Secret. API servers write it again only if another key has encrypted it."""
+        async for found in client.pages(SECRETS):
+            metadata = found["metadata"]
+            with suppress(NotFound):
+                await client.patch(SECRETS, metadata["name"], {}, metadata["namespace"])
 
-        async def write(client: KubeClient) -> None:
-            async for found in client.pages(SECRETS):
-                metadata = found["metadata"]
-                with suppress(NotFound):
-                    await client.patch(SECRETS, metadata["name"], {}, metadata["namespace"])
-
-        await self._call(write)
-
-    async def bind_roles(self, *, admins: bool) -> None:
+    @_with_client
+    async def bind_roles(self, client: KubeClient, *, admins: bool) -> None:
         """Create kubeadm's bindings. One that exists stays as it is: people may have changed it."""
+        for binding in kubeadm_bindings(admins=admins):
+            with suppress(Conflict):
+                await client.create(CLUSTER_ROLE_BINDINGS, binding)
 
-        async def create(client: KubeClient) -> None:
-            for binding in kubeadm_bindings(admins=admins):
-                with suppress(Conflict):
-                    await client.create(CLUSTER_ROLE_BINDINGS, binding)
-
-        await self._call(create)
-
-    async def serving_requests(self) -> tuple[ServingRequest, ...]:
+    @_with_client
+    async def serving_requests(self, client: KubeClient) -> tuple[ServingRequest, ...]:
         """Undecided requests of kubelets for serving certificates. The API server keeps decided ones for an hour."""
-
-        async def read(client: KubeClient) -> tuple[ServingRequest, ...]:
-            found = [undecided(r) async for r in client.pages(CERTIFICATE_REQUESTS, fields=f"spec.signerName={SIGNER}")]
-            return tuple(request for request in found if request is not None)
-
-        return await self._call(read)
+        found = [undecided(r) async for r in client.pages(CERTIFICATE_REQUESTS, fields=f"spec.signerName={SIGNER}")]
+        return tuple(request for request in found if request is not None)
 
     async def decide(self, request: ServingRequest, *, approve: bool) -> None:
         """Approve or deny this request, unless somebody has decided meanwhile."""
@@ -312,12 +286,10 @@ class KubeWorkload:
         """Return why a pod of this workload crashes, cannot start, waits for a Node or is refused; None if none does."""
         return await self._call(lambda client: first_pod_error(client, workload))
 
-    async def _with_objects(self, work: Callable[[Objects, KubeClient], Awaitable[T]]) -> T:
-        async def call(client: KubeClient) -> T:
-            _, pool = await self._session()
-            return await work(pool.objects, client)
-
-        return await self._call(call)
+    @_with_client
+    async def _with_objects(self, client: KubeClient, work: Callable[[Objects, KubeClient], Awaitable[T]]) -> T:
+        _, pool = await self._session()
+        return await work(pool.objects, client)
 
     async def _probe(self) -> frozenset[str]:
         """Names of the hosts whose API server is ready. All are asked at the same time."""
@@ -379,21 +351,19 @@ class KubeWorkload:
                 f"reading the cluster's API at {client.server}: malformed object ({type(error).__name__})", answered=True
             ) from error
 
-    def _read_facts(self, ready: frozenset[str]) -> Callable[[KubeClient], Awaitable[ClusterFacts]]:
-        async def read(client: KubeClient) -> ClusterFacts:
-            nodes = [node_facts(node) async for node in client.pages(NODES)]
-            dns = [d async for d in client.pages(DEPLOYMENTS, "kube-system", labels="k8s-app=kube-dns")]
-            _, pool = await self._session()
-            return ClusterFacts(
-                reachable=True,
-                nodes={node.name: node for node in nodes},
-                ready_control_plane=ready - {""},
-                address_serves="" in ready,
-                dns_ready=dns_ready(dns),
-                crowded_dns=await pool.dns.crowded(client, dns) if len(nodes) > 1 else None,
-            )
-
-        return read
+    @_with_client
+    async def _read_facts(self, client: KubeClient, ready: frozenset[str]) -> ClusterFacts:
+        nodes = [node_facts(node) async for node in client.pages(NODES)]
+        dns = [d async for d in client.pages(DEPLOYMENTS, "kube-system", labels="k8s-app=kube-dns")]
+        _, pool = await self._session()
+        return ClusterFacts(
+            reachable=True,
+            nodes={node.name: node for node in nodes},
+            ready_control_plane=ready - {""},
+            address_serves="" in ready,
+            dns_ready=dns_ready(dns),
+            crowded_dns=await pool.dns.crowded(client, dns) if len(nodes) > 1 else None,
+        )
 
     async def _call(self, work: Callable[[KubeClient], Awaitable[T]]) -> T:
         """Send the request to the first control-plane host that answers. Hosts that answered last time come first."""
