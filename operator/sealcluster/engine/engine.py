@@ -44,7 +44,7 @@ from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.pull_images import pull_action
 from sealcluster.rules.gate import Gate
 from sealcluster.rules.gates import waits_at_gates
-from sealcluster.rules.host_removal import out_of_reach
+from sealcluster.rules.host_removal import acknowledgements, out_of_reach
 from sealcluster.rules.removal_approval import with_approval_spent
 from sealcluster.rules.running_spec import spec_that_ran
 from sealcluster.status.report import Report, all_problems, make_report
@@ -242,8 +242,9 @@ class Engine:
 
     def _admitted(self, record: StateRecord) -> Desired:
         """Return what the engine may work towards with this record, by the last observations."""
-        has_losses = ACKNOWLEDGE_LOST_ANNOTATION in self._wanted.annotations and bool(self._observer.observations)
-        hosts = self._observer.view({}).hosts.values() if has_losses else ()
+        acknowledged = {name for name, _ in acknowledgements(record, self._wanted.annotations)}
+        observed = tuple(acknowledged & self._observer.observations.keys())
+        hosts = self._observer.view({}, observed).hosts.values() if observed else ()
         return admitted(self._wanted, record, {host.name for host in hosts if out_of_reach(host)})
 
     def _review_removal(self) -> None:
