@@ -11,11 +11,11 @@ from sealcluster.api.conditions import Reason as Reason
 from sealcluster.api.field_errors import InvalidSealCluster as InvalidSealCluster
 
 if TYPE_CHECKING:  # a type checker would take every mistyped name for a deprecated one
-    from sealcluster.api.exports import *  # noqa: F403 - it has __all__
+    from sealcluster.api.exports import *  # noqa: F403 - it holds nothing else
 else:
 
     def __getattr__(name: str) -> object:
         exports, deprecated = (importlib.import_module(f"{__name__}.{module}") for module in ("exports", "deprecated"))
-        globals().update({exported: getattr(exports, exported) for exported in exports.__all__})
-        globals()["__all__"] = [*exports.__all__, *deprecated.NAMES]
+        public = {exported: value for exported, value in vars(exports).items() if not exported.startswith("_")}
+        globals().update(public, __all__=[*public, *deprecated.NAMES])
         return globals()[name] if name in globals() else deprecated.resolve(name)

@@ -1,213 +1,112 @@
 """The names of `sealcluster.api`."""
+# ruff: noqa: PLC0414 - a name that is imported as itself is public for type checkers
 
-from sealcluster.api.api_server import ApiServer
-from sealcluster.api.base import ApiModel
-from sealcluster.api.cluster import (
-    ACCEPT_ANNOTATION,
-    ACKNOWLEDGE_DATA_ANNOTATION,
-    ACKNOWLEDGE_LOST_ANNOTATION,
-    API_VERSION,
-    APPROVE_ANNOTATION,
-    APPROVE_REMOVAL_ANNOTATION,
-    FINALIZER,
-    GROUP,
-    KIND,
-    PLURAL,
-    POWER_ANNOTATION,
-    RESTORE_ANNOTATION,
-    RETIRE_AUTHORITIES_ANNOTATION,
-    RETRY_ANNOTATION,
-    ROTATE_AUTHORITIES_ANNOTATION,
-    ROTATE_ENCRYPTION_KEY_ANNOTATION,
-    SNAPSHOT_ANNOTATION,
-    SUPPLIED_IMAGES_ANNOTATION,
-    TAKE_OVER_ANNOTATION,
-    TAKEN_BACK_ANNOTATION,
-    VERSION,
-    Metadata,
-    SealCluster,
-)
-from sealcluster.api.conditions import ConditionType, Reason
-from sealcluster.api.etcd import AddressingStyle, Backup, Etcd, Snapshots
-from sealcluster.api.field_errors import FieldError, InvalidSealCluster
-from sealcluster.api.gates import Gate
-from sealcluster.api.hosts import Host, Taint, TaintEffect
-from sealcluster.api.images import (
-    ApplicationMode,
-    ChartSettings,
-    ClusterImage,
-    ConfigFile,
-    ConfigSource,
-    ConfigStrategy,
-    DeleteHooks,
-    TakeOver,
-)
-from sealcluster.api.kubeadm import KubeadmDocuments
-from sealcluster.api.lifecycle import (
-    Approval,
-    Certificates,
-    DeletionPolicy,
-    Drain,
-    LocalVolumePolicy,
-    Reboot,
-    RemovalApproval,
-    Rollout,
-    Task,
-    Window,
-)
-from sealcluster.api.network import Distribution, Endpoint, LoadBalancer, Network, ProxyMode, Registry
-from sealcluster.api.parsing import parse
-from sealcluster.api.power import Bmc, HostRepair
-from sealcluster.api.reasons.catalog import CATALOGUE, Nature, Scope
-from sealcluster.api.references import KeyRef, SecretRef
-from sealcluster.api.registries import RegistryMirror, WorkloadRegistry
-from sealcluster.api.roles import Role
-from sealcluster.api.scalars import MAX_HOSTS, duration
-from sealcluster.api.spec import SealClusterSpec
-from sealcluster.api.ssh import (
-    Bastion,
-    Become,
-    BecomeMethod,
-    HostKeyPolicy,
-    HostKeys,
-    SSHOverride,
-    SSHSettings,
-)
-from sealcluster.api.status import (
-    MAX_PLAN_STEPS,
-    AddOnState,
-    AddOnStatus,
-    BackupStatus,
-    CertificateExpiry,
-    Condition,
-    ConditionStatus,
-    Failure,
-    HostState,
-    HostStatus,
-    NodeCounts,
-    PhaseRun,
-    PhaseStart,
-    PlanStatus,
-    PlanStep,
-    Progress,
-    RemovalStatus,
-    RequestState,
-    RequestStatus,
-    RolloutStatus,
-    SealClusterStatus,
-    SnapshotStatus,
-)
-from sealcluster.api.validation.immutable_fields import made_from, settings, validate_change
-from sealcluster.api.validation.spec import validate
-
-__all__ = [
-    "ACCEPT_ANNOTATION",
-    "ACKNOWLEDGE_DATA_ANNOTATION",
-    "ACKNOWLEDGE_LOST_ANNOTATION",
-    "API_VERSION",
-    "APPROVE_ANNOTATION",
-    "APPROVE_REMOVAL_ANNOTATION",
-    "CATALOGUE",
-    "FINALIZER",
-    "GROUP",
-    "KIND",
-    "MAX_HOSTS",
-    "MAX_PLAN_STEPS",
-    "PLURAL",
-    "POWER_ANNOTATION",
-    "RESTORE_ANNOTATION",
-    "RETIRE_AUTHORITIES_ANNOTATION",
-    "RETRY_ANNOTATION",
-    "ROTATE_AUTHORITIES_ANNOTATION",
-    "ROTATE_ENCRYPTION_KEY_ANNOTATION",
-    "SNAPSHOT_ANNOTATION",
-    "SUPPLIED_IMAGES_ANNOTATION",
-    "TAKEN_BACK_ANNOTATION",
-    "TAKE_OVER_ANNOTATION",
-    "VERSION",
-    "AddOnState",
-    "AddOnStatus",
-    "AddressingStyle",
-    "ApiModel",
-    "ApiServer",
-    "ApplicationMode",
-    "Approval",
-    "Backup",
-    "BackupStatus",
-    "Bastion",
-    "Become",
-    "BecomeMethod",
-    "Bmc",
-    "CertificateExpiry",
-    "Certificates",
-    "ChartSettings",
-    "ClusterImage",
-    "Condition",
-    "ConditionStatus",
-    "ConditionType",
-    "ConfigFile",
-    "ConfigSource",
-    "ConfigStrategy",
-    "DeleteHooks",
-    "DeletionPolicy",
-    "Distribution",
-    "Drain",
-    "Endpoint",
-    "Etcd",
-    "Failure",
-    "FieldError",
-    "Gate",
-    "Host",
-    "HostKeyPolicy",
-    "HostKeys",
-    "HostRepair",
-    "HostState",
-    "HostStatus",
-    "InvalidSealCluster",
-    "KeyRef",
-    "KubeadmDocuments",
-    "LoadBalancer",
-    "LocalVolumePolicy",
-    "Metadata",
-    "Nature",
-    "Network",
-    "NodeCounts",
-    "PhaseRun",
-    "PhaseStart",
-    "PlanStatus",
-    "PlanStep",
-    "Progress",
-    "ProxyMode",
-    "Reason",
-    "Reboot",
-    "Registry",
-    "RegistryMirror",
-    "RemovalApproval",
-    "RemovalStatus",
-    "RequestState",
-    "RequestStatus",
-    "Role",
-    "Rollout",
-    "RolloutStatus",
-    "SSHOverride",
-    "SSHSettings",
-    "Scope",
-    "SealCluster",
-    "SealClusterSpec",
-    "SealClusterStatus",
-    "SecretRef",
-    "SnapshotStatus",
-    "Snapshots",
-    "Taint",
-    "TaintEffect",
-    "TakeOver",
-    "Task",
-    "Window",
-    "WorkloadRegistry",
-    "duration",
-    "made_from",
-    "parse",
-    "settings",
-    "validate",
-    "validate_change",
-]
+from sealcluster.api.api_server import ApiServer as ApiServer
+from sealcluster.api.base import ApiModel as ApiModel
+from sealcluster.api.cluster import ACCEPT_ANNOTATION as ACCEPT_ANNOTATION
+from sealcluster.api.cluster import ACKNOWLEDGE_DATA_ANNOTATION as ACKNOWLEDGE_DATA_ANNOTATION
+from sealcluster.api.cluster import ACKNOWLEDGE_LOST_ANNOTATION as ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.api.cluster import API_VERSION as API_VERSION
+from sealcluster.api.cluster import APPROVE_ANNOTATION as APPROVE_ANNOTATION
+from sealcluster.api.cluster import APPROVE_REMOVAL_ANNOTATION as APPROVE_REMOVAL_ANNOTATION
+from sealcluster.api.cluster import FINALIZER as FINALIZER
+from sealcluster.api.cluster import GROUP as GROUP
+from sealcluster.api.cluster import KIND as KIND
+from sealcluster.api.cluster import PLURAL as PLURAL
+from sealcluster.api.cluster import POWER_ANNOTATION as POWER_ANNOTATION
+from sealcluster.api.cluster import RESTORE_ANNOTATION as RESTORE_ANNOTATION
+from sealcluster.api.cluster import RETIRE_AUTHORITIES_ANNOTATION as RETIRE_AUTHORITIES_ANNOTATION
+from sealcluster.api.cluster import RETRY_ANNOTATION as RETRY_ANNOTATION
+from sealcluster.api.cluster import ROTATE_AUTHORITIES_ANNOTATION as ROTATE_AUTHORITIES_ANNOTATION
+from sealcluster.api.cluster import ROTATE_ENCRYPTION_KEY_ANNOTATION as ROTATE_ENCRYPTION_KEY_ANNOTATION
+from sealcluster.api.cluster import SNAPSHOT_ANNOTATION as SNAPSHOT_ANNOTATION
+from sealcluster.api.cluster import SUPPLIED_IMAGES_ANNOTATION as SUPPLIED_IMAGES_ANNOTATION
+from sealcluster.api.cluster import TAKE_OVER_ANNOTATION as TAKE_OVER_ANNOTATION
+from sealcluster.api.cluster import TAKEN_BACK_ANNOTATION as TAKEN_BACK_ANNOTATION
+from sealcluster.api.cluster import VERSION as VERSION
+from sealcluster.api.cluster import Metadata as Metadata
+from sealcluster.api.cluster import SealCluster as SealCluster
+from sealcluster.api.conditions import ConditionType as ConditionType
+from sealcluster.api.conditions import Reason as Reason
+from sealcluster.api.etcd import AddressingStyle as AddressingStyle
+from sealcluster.api.etcd import Backup as Backup
+from sealcluster.api.etcd import Etcd as Etcd
+from sealcluster.api.etcd import Snapshots as Snapshots
+from sealcluster.api.field_errors import FieldError as FieldError
+from sealcluster.api.field_errors import InvalidSealCluster as InvalidSealCluster
+from sealcluster.api.gates import Gate as Gate
+from sealcluster.api.hosts import Host as Host
+from sealcluster.api.hosts import Taint as Taint
+from sealcluster.api.hosts import TaintEffect as TaintEffect
+from sealcluster.api.images import ApplicationMode as ApplicationMode
+from sealcluster.api.images import ChartSettings as ChartSettings
+from sealcluster.api.images import ClusterImage as ClusterImage
+from sealcluster.api.images import ConfigFile as ConfigFile
+from sealcluster.api.images import ConfigSource as ConfigSource
+from sealcluster.api.images import ConfigStrategy as ConfigStrategy
+from sealcluster.api.images import DeleteHooks as DeleteHooks
+from sealcluster.api.images import TakeOver as TakeOver
+from sealcluster.api.kubeadm import KubeadmDocuments as KubeadmDocuments
+from sealcluster.api.lifecycle import Approval as Approval
+from sealcluster.api.lifecycle import Certificates as Certificates
+from sealcluster.api.lifecycle import DeletionPolicy as DeletionPolicy
+from sealcluster.api.lifecycle import Drain as Drain
+from sealcluster.api.lifecycle import LocalVolumePolicy as LocalVolumePolicy
+from sealcluster.api.lifecycle import Reboot as Reboot
+from sealcluster.api.lifecycle import RemovalApproval as RemovalApproval
+from sealcluster.api.lifecycle import Rollout as Rollout
+from sealcluster.api.lifecycle import Task as Task
+from sealcluster.api.lifecycle import Window as Window
+from sealcluster.api.network import Distribution as Distribution
+from sealcluster.api.network import Endpoint as Endpoint
+from sealcluster.api.network import LoadBalancer as LoadBalancer
+from sealcluster.api.network import Network as Network
+from sealcluster.api.network import ProxyMode as ProxyMode
+from sealcluster.api.network import Registry as Registry
+from sealcluster.api.parsing import parse as parse
+from sealcluster.api.power import Bmc as Bmc
+from sealcluster.api.power import HostRepair as HostRepair
+from sealcluster.api.reasons.catalog import CATALOGUE as CATALOGUE
+from sealcluster.api.reasons.catalog import Nature as Nature
+from sealcluster.api.reasons.catalog import Scope as Scope
+from sealcluster.api.references import KeyRef as KeyRef
+from sealcluster.api.references import SecretRef as SecretRef
+from sealcluster.api.registries import RegistryMirror as RegistryMirror
+from sealcluster.api.registries import WorkloadRegistry as WorkloadRegistry
+from sealcluster.api.roles import Role as Role
+from sealcluster.api.scalars import MAX_HOSTS as MAX_HOSTS
+from sealcluster.api.scalars import duration as duration
+from sealcluster.api.spec import SealClusterSpec as SealClusterSpec
+from sealcluster.api.ssh import Bastion as Bastion
+from sealcluster.api.ssh import Become as Become
+from sealcluster.api.ssh import BecomeMethod as BecomeMethod
+from sealcluster.api.ssh import HostKeyPolicy as HostKeyPolicy
+from sealcluster.api.ssh import HostKeys as HostKeys
+from sealcluster.api.ssh import SSHOverride as SSHOverride
+from sealcluster.api.ssh import SSHSettings as SSHSettings
+from sealcluster.api.status import MAX_PLAN_STEPS as MAX_PLAN_STEPS
+from sealcluster.api.status import AddOnState as AddOnState
+from sealcluster.api.status import AddOnStatus as AddOnStatus
+from sealcluster.api.status import BackupStatus as BackupStatus
+from sealcluster.api.status import CertificateExpiry as CertificateExpiry
+from sealcluster.api.status import Condition as Condition
+from sealcluster.api.status import ConditionStatus as ConditionStatus
+from sealcluster.api.status import Failure as Failure
+from sealcluster.api.status import HostState as HostState
+from sealcluster.api.status import HostStatus as HostStatus
+from sealcluster.api.status import NodeCounts as NodeCounts
+from sealcluster.api.status import PhaseRun as PhaseRun
+from sealcluster.api.status import PhaseStart as PhaseStart
+from sealcluster.api.status import PlanStatus as PlanStatus
+from sealcluster.api.status import PlanStep as PlanStep
+from sealcluster.api.status import Progress as Progress
+from sealcluster.api.status import RemovalStatus as RemovalStatus
+from sealcluster.api.status import RequestState as RequestState
+from sealcluster.api.status import RequestStatus as RequestStatus
+from sealcluster.api.status import RolloutStatus as RolloutStatus
+from sealcluster.api.status import SealClusterStatus as SealClusterStatus
+from sealcluster.api.status import SnapshotStatus as SnapshotStatus
+from sealcluster.api.validation.immutable_fields import made_from as made_from
+from sealcluster.api.validation.immutable_fields import settings as settings
+from sealcluster.api.validation.immutable_fields import validate_change as validate_change
+from sealcluster.api.validation.spec import validate as validate
