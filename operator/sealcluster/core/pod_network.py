@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 
 from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, Outcome, UnreadyPod
+from sealcluster.core.objects import short_list
 
 NAMED_HOSTS = 5
 """Number of hosts that a message names. It counts the others."""
@@ -312,8 +313,7 @@ def _sources(findings: Iterable[Finding], holds: Callable[[Finding], bool] = lam
 
 
 def _names(names: Sequence[str]) -> str:
-    text = ", ".join(names[:NAMED_HOSTS])
-    return f"{text} and {len(names) - NAMED_HOSTS} more" if len(names) > NAMED_HOSTS else text
+    return short_list(names, NAMED_HOSTS)
 
 
 def _verb(names: Sequence[str], singular: str, plural: str) -> str:

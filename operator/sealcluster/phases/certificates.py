@@ -18,6 +18,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import JournalEntry
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
+from sealcluster.core.objects import short_list
 from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, RestartPods
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
@@ -78,10 +79,7 @@ def _describe_missing(names: tuple[str, ...]) -> str:
 
 def _abbreviate(names: tuple[str, ...]) -> str:
     """Return two of the names and the number of the others. A dozen would fill the line in status, plan and log."""
-    text = ", ".join(names[:2])
-    if len(names) > 2:
-        text += f" and {len(names) - 2} more"
-    return text
+    return short_list(names, 2)
 
 
 class Certificates(Phase):

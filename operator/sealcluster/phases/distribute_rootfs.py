@@ -19,6 +19,7 @@ from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.objects import short_list
 from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
@@ -126,9 +127,7 @@ class DistributeRootfs(Phase):
 
     def _plan_exchange(self, view: ClusterView, host: HostView, peers: tuple[str, ...]) -> Action:
         """Return the action with which a host downloads its parts from these peers."""
-        why = f"the host lacks parts of the images; it gets them from {', '.join(peers[:3])}"
-        if len(peers) > 3:
-            why += f" and {len(peers) - 3} more"
+        why = f"the host lacks parts of the images; it gets them from {short_list(peers)}"
         registry = view.registry
         waiting_for = None
         if registry is not None and not _offers_to_peers(registry):

@@ -7,7 +7,7 @@ generation that the records never had shows that another copy of them has manage
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from enum import StrEnum
 
@@ -17,6 +17,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation, new_manager
 from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
+from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import open_request, with_refusal, with_served_digests
@@ -183,7 +184,7 @@ def differences(view: ClusterView, unknown: Sequence[Generation], parts: Mapping
     if may_be_stale and not is_confirmed:
         rejoining = [host.name for host in no_longer_claimed_hosts(view) if host.spec]
         if rejoining:
-            found.append(f"released machines that would join again ({_first_names(rejoining)})")
+            found.append(f"released machines that would join again ({short_list(sorted(rejoining), _MAX_NAMES)})")
     return found
 
 
@@ -205,7 +206,7 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
             found.append(_WORDS.get(name, f"another {name}"))
     unknown_nodes = view.cluster.nodes.keys() - view.hosts.keys()
     if unknown_nodes and theirs.get(HOSTS, parts[HOSTS]) != parts[HOSTS]:
-        found.append(f"Nodes that the records lack ({_first_names(unknown_nodes)})")
+        found.append(f"Nodes that the records lack ({short_list(sorted(unknown_nodes), _MAX_NAMES)})")
     return found
 
 
@@ -262,15 +263,6 @@ def _was_deleted_since(view: ClusterView) -> bool:
     if not recorded or witnesses(view):
         return False
     return recorded <= {host.name for host in no_longer_claimed_hosts(view)}
-
-
-def _first_names(names: Iterable[str]) -> str:
-    """List the first few names in alphabetical order, and count the rest."""
-    ordered = sorted(names)
-    text = ", ".join(ordered[:_MAX_NAMES])
-    if len(ordered) > _MAX_NAMES:
-        text += f" and {len(ordered) - _MAX_NAMES} more"
-    return text
 
 
 def hold_for_outdated_records(view: ClusterView, found: Sequence[str], unknown_keys: Mapping[str, Sequence[str]]) -> Hold:

@@ -21,6 +21,7 @@ from sealcluster.core.image_content import (
     Purpose,
 )
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.objects import short_list
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.kubelet_settings import effective_setting
@@ -103,7 +104,7 @@ def lowered_limits(view: ClusterView) -> Iterator[str]:
             if text := _describe_lowered(view, host, setting):
                 hosts.setdefault(text, []).append(host.name)
     for text, names in hosts.items():
-        yield f"{text} on {_some(names)}, which may be too low for many pods"
+        yield f"{text} on {short_list(names, SHOWN)}, which may be too low for many pods"
 
 
 def foreign_binaries(view: ClusterView) -> Iterator[str]:
@@ -119,15 +120,9 @@ def foreign_binaries(view: ClusterView) -> Iterator[str]:
             hosts.setdefault(paths, []).append(host.name)
     for paths, names in hosts.items():
         yield (
-            f"on {_some(names)}, the cluster runs the host's own {', '.join(paths)}, which no upgrade replaces. "
+            f"on {short_list(names, SHOWN)}, the cluster runs the host's own {', '.join(paths)}, which no upgrade replaces. "
             "From recipe 4 on, the built-in Kubernetes runs the binaries that it brings"
         )
-
-
-def _some(names: list[str]) -> str:
-    """Return the first of these hosts, and the number of the others."""
-    others = f" and {len(names) - SHOWN} more" if len(names) > SHOWN else ""
-    return f"{', '.join(names[:SHOWN])}{others}"
 
 
 def _describe_lowered(view: ClusterView, host: HostView, setting: KernelSetting) -> str:

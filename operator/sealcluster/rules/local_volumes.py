@@ -11,6 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
+from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import StateRecord
@@ -190,8 +191,7 @@ def _host_of(acknowledgement: str) -> str:
 def _describe_claims(claims: list[str]) -> str:
     """Return words that name the first few of these claims, and count the others."""
     noun = "PVCs" if len(claims) > 1 else "PVC"
-    more = f" and {len(claims) - SHOWN} more" if len(claims) > SHOWN else ""
-    return f"the {noun} {', '.join(claims[:SHOWN])}{more}"
+    return f"the {noun} {short_list(claims, SHOWN)}"
 
 
 def _listed(sentence: str, names: Iterable[str]) -> Iterator[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sealcluster.core.digest import digest
+from sealcluster.core.objects import short_list
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.readers import helm_differences, yaml_reader
 from sealcluster.render.cache import SizedCache
@@ -45,7 +46,4 @@ def _findings(text: str) -> tuple[str, ...]:
 def _name_lines(numbers: list[int]) -> str:
     if len(numbers) == 1:
         return f"line {numbers[0]}"
-    listed = ", ".join(map(str, numbers[:_MAX_LINES]))
-    if len(numbers) > _MAX_LINES:
-        return f"lines {listed} and {len(numbers) - _MAX_LINES} more"
-    return f"lines {listed}"
+    return f"lines {short_list([str(number) for number in numbers], _MAX_LINES)}"

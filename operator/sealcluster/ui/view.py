@@ -17,6 +17,7 @@ from sealcluster.api.hosts import Host
 from sealcluster.api.network import Endpoint, Registry
 from sealcluster.api.roles import Role
 from sealcluster.api.status import Condition, Failure
+from sealcluster.core.objects import short_list
 from sealcluster.core.presence import Presence
 from sealcluster.status.display import Audience, HostRow, Tone, condition_tone, explanation, host_row, host_tone, planned, without_operator
 from sealcluster.ui import charts
@@ -232,5 +233,4 @@ def by_urgency(clusters: Iterable[Cluster]) -> list[Cluster]:
 
 
 def _some(names: Sequence[str]) -> str:
-    more = len(names) - MAX_NAMED_HOSTS
-    return ", ".join(names[:MAX_NAMED_HOSTS]) + (f" and {more} more" if more > 0 else "")
+    return short_list(names, MAX_NAMED_HOSTS)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from sealcluster.api.remedies import on_command_line
+from sealcluster.core.objects import short_list
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.preflight.checks import preflight
 from sealcluster.rules.preflight.report_line import Check
@@ -35,6 +36,5 @@ class PreflightWarnings:
 
 
 def _hosts(checks: list[Check]) -> str:
-    names = ", ".join(check.host for check in checks[:NAMED_HOSTS])
-    more = f" and {len(checks) - NAMED_HOSTS} more" if len(checks) > NAMED_HOSTS else ""
-    return f"{names}{more}: " if names else ""
+    names = short_list([check.host for check in checks], NAMED_HOSTS)
+    return f"{names}: " if names else ""

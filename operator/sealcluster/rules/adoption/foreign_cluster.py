@@ -18,6 +18,7 @@ from sealcluster.core.facts import ObservedMember
 from sealcluster.core.images import VERSION, version_numbers
 from sealcluster.core.inspection import COMPONENTS, ForeignNode, HostInspection, shown
 from sealcluster.core.key_files import OWN_FILES
+from sealcluster.core.objects import short_list
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.renewal import SHARE
 from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, StaticPod, section, settings, stored
@@ -349,11 +350,7 @@ def report_line(
 
 def abbreviated(names: Iterable[str]) -> str:
     """Return the first few of these names and the number of the others, for a line of the report."""
-    names = list(names)
-    text = ", ".join(names[:SHOWN])
-    if len(names) > SHOWN:
-        text += f" and {len(names) - SHOWN} more"
-    return text
+    return short_list(list(names), SHOWN)
 
 
 def _subnet_contains(subnet: object, address: str) -> bool:

@@ -14,7 +14,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.flag_check import GATES, Question, Setting
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.objects import field_at, printable
+from sealcluster.core.objects import field_at, printable, short_list
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import FlagCheck
 from sealcluster.core.view import ClusterView
@@ -146,8 +146,7 @@ def summary(view: ClusterView) -> str:
     """Return a text for people that names the first few flags and feature gates to check."""
     all_names = (setting.name if setting.is_gate else f"--{setting.name}" for setting in _settings_to_check(view))
     names = list(dict.fromkeys(all_names))
-    more = f" and {len(names) - 3} more" if len(names) > 3 else ""
-    return f"the cluster has {', '.join(names[:3])}{more}"
+    return f"the cluster has {short_list(names)}"
 
 
 def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
