@@ -20,6 +20,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 from sealcluster.core.errors import SealError
+from sealcluster.engine.async_utils import monotonic
 from sealcluster.kube.errors import Conflict
 from sealcluster.kube.lease import Lease, LeaseStore, Member, lease_time
 
@@ -219,7 +220,7 @@ class Sharing:
         """Returns False if another operator has written the Lease at the same time."""
         found = await self._store.read()
         if found is not None and self._shares.identity in found.members:
-            self._shares.observe(found, _now())
+            self._shares.observe(found, monotonic())
             try:
                 await self._store.write(self._shares.without_me())
             except Conflict:
@@ -232,7 +233,7 @@ class Sharing:
         try:
             async with asyncio.timeout_at(shares.valid_until) as deadline:
                 while not shares.successor:
-                    await asyncio.sleep(shares.pause(_now()))
+                    await asyncio.sleep(shares.pause(monotonic()))
                     await self._attempt()
                     deadline.reschedule(shares.valid_until)
         except TimeoutError:
@@ -251,7 +252,7 @@ class Sharing:
                 return
             self._assignment.result()
         shares = self._shares
-        if shares.assign(_now()):
+        if shares.assign(monotonic()):
             self._assignment = asyncio.create_task(self._tell())
         said = len(shares.assigned), len(shares.lease.members)
         if said != self._said:
@@ -268,11 +269,11 @@ class Sharing:
         before = shares.lease.holder
         try:
             while True:
-                shares.observe(await self._store.read(), _now())
-                pause = min(shares.wait(_now()), RETRY_SECONDS)
+                shares.observe(await self._store.read(), monotonic())
+                pause = min(shares.wait(monotonic()), RETRY_SECONDS)
                 if pause or shares.successor:
                     break
-                claim, sent = shares.claim(datetime.now(UTC), _now()), _now()
+                claim, sent = shares.claim(datetime.now(UTC), monotonic()), monotonic()
                 try:
                     await self._store.write(claim)
                 except Conflict:
@@ -290,7 +291,3 @@ class Sharing:
         if self.stands_by and shares.lease.holder != before:
             log.info("%s, which does not share, works on all SealClusters; standing by", shares.lease.holder)
         return pause
-
-
-def _now() -> float:
-    return asyncio.get_running_loop().time()

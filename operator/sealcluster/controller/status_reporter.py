@@ -41,7 +41,7 @@ class StatusReporter:
         self._durations = durations
         found = status_in(body)
         status = _parse(found)
-        self._packed = pack(_dump(status))
+        self._packed = pack(status.dump())
         """The last status. It stays visible until a new generation of the spec was observed."""
         self._phases = PhaseClock(status)
         generation = int(body["metadata"].get("generation", 1))
@@ -134,14 +134,14 @@ class StatusReporter:
 
     def _offer_conditions(self, status: SealClusterStatus) -> None:
         """Keep this status, and write its conditions for the current generation. The last observed hosts stay; plan and progress are out of date."""
-        self._packed = pack(_dump(status))
+        self._packed = pack(status.dump())
         word = phase_word(status.conditions)
         self._offer(status.model_copy(update={"observed_generation": self._generation, "phase": word, "plan": None, "progress": None}))
 
     def _offer(self, status: SealClusterStatus) -> dict[str, Any]:
         """Pass the status to the writer with this operator's Lease, and return what was passed."""
         assert self.writer is not None
-        document = _dump(status.model_copy(update={"operator_lease": self._lease or None}))
+        document = status.model_copy(update={"operator_lease": self._lease or None}).dump()
         self.writer.offer(document)
         return document
 
@@ -150,10 +150,6 @@ class StatusReporter:
 
     def _now(self) -> datetime:
         return moment(self._clock.now())
-
-
-def _dump(status: SealClusterStatus) -> dict[str, Any]:
-    return status.model_dump(mode="json", by_alias=True, exclude_none=True)
 
 
 def _parse(status: Mapping[str, Any]) -> SealClusterStatus:

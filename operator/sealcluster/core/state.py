@@ -522,11 +522,6 @@ class StateRecord(Record):
         """A copy without a result for the application image."""
         return replace(self, guests={name: record for name, record in self.guests.items() if name != image})
 
-    def image_digest(self, name: str, ref: str, arch: str) -> str:
-        """Digest of the image that this reference named before; empty if the reference is new."""
-        record = self.images.get(name)
-        return record.digests.get(arch, "") if record is not None and record.ref == ref else ""
-
     def dumps(self) -> str:
         """Serializes to JSON in a stable order, with the number of the format."""
         indent = 1 if len(self.inventory) <= MAX_INDENTED else None

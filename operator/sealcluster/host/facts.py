@@ -10,7 +10,7 @@ from sealcluster.api.hosts import MAX_KUBELET_SETTINGS
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
-from sealcluster.core.needs import USUAL, USUAL_COMMANDS
+from sealcluster.core.needs import USUAL
 from sealcluster.core.ops import Value
 from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
@@ -20,8 +20,6 @@ from sealcluster.host.image_content import content_values, parse_content
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
-
-TOOLS = USUAL_COMMANDS
 
 _NOT_IN_IDS = re.compile(r"[^0-9A-Za-z-]")
 """Characters to replace in machine and boot ids. These ids appear in commands that users paste into a shell."""

@@ -12,6 +12,7 @@ from dataclasses import asdict
 from typing import Any
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.backup_content import PAIRS
 from sealcluster.core.errors import StateConflict, TerminalError
 from sealcluster.core.ports import PKI
 from sealcluster.kube.client import KubeClient
@@ -21,8 +22,6 @@ from sealcluster.kube.resources import SECRETS
 from sealcluster.kube.secret_data import decode, encode, text_of
 from sealcluster.pki.encryption import check_encryption
 
-AUTHORITIES = ("ca", "etcd", "proxy")
-PAIRS = (*AUTHORITIES, "sa")
 STAGED = "pki"
 STAGED_KEY = "pki.json"
 REPLACES = "replaces"

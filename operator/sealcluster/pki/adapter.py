@@ -14,6 +14,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.scalars import is_certificate_name
 from sealcluster.core.authorities import in_use, replaced
 from sealcluster.core.errors import TerminalError
+from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
 from sealcluster.pki.authority import Authority, discovery_hash, is_successor
@@ -100,7 +101,7 @@ class Certificates:
             if certificate is None:
                 return None
             client = base64.b64decode(certificate[1]).decode()
-            if replaced(pki) and (not is_signed_by(client, ca) or _base64(in_use(pki.ca)[0]) not in text):
+            if replaced(pki) and (not is_signed_by(client, ca) or one_line(in_use(pki.ca)[0]) not in text):
                 return 0.0
             return _renewal(client, ca)
         except ValueError:
@@ -158,10 +159,6 @@ def _renewal(pem: str, ca: Authority) -> float | None:
     except TerminalError:
         return None
     return renewal_time(found.not_before.timestamp(), found.not_after.timestamp(), ca.certificate.not_valid_after_utc.timestamp())
-
-
-def _base64(text: str) -> str:
-    return base64.b64encode(text.encode()).decode()
 
 
 def _leaves(node: NodeIdentity, policy: CertificatePolicy) -> tuple[LeafSpec, ...]:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import base64
 from typing import NamedTuple
 
 import yaml
+
+from sealcluster.core.kubeconfigs import one_line
 
 
 class Access(NamedTuple):
@@ -37,7 +38,7 @@ def kubeconfig(cluster: str, access: Access, user: str, certificate_pem: str, ke
                 "cluster": {
                     "server": access.server,
                     "tls-server-name": access.tls_server_name,
-                    "certificate-authority-data": _base64(access.ca_pem),
+                    "certificate-authority-data": one_line(access.ca_pem),
                 },
             }
         ],
@@ -46,12 +47,8 @@ def kubeconfig(cluster: str, access: Access, user: str, certificate_pem: str, ke
         "users": [
             {
                 "name": user,
-                "user": {"client-certificate-data": _base64(certificate_pem), "client-key-data": _base64(key_pem)},
+                "user": {"client-certificate-data": one_line(certificate_pem), "client-key-data": one_line(key_pem)},
             }
         ],
     }
     return yaml.safe_dump(document, sort_keys=False, width=1_000_000)
-
-
-def _base64(pem: str) -> str:
-    return base64.b64encode(pem.encode()).decode()

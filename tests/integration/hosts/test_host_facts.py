@@ -13,11 +13,11 @@ import pytest
 
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ManagedFile, Owner
+from sealcluster.core.needs import USUAL_COMMANDS
 from sealcluster.core.ops import Claim, File, PutFiles, WriteHosts
 from sealcluster.core.paths import PATH
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host.adapter import SshHosts
-from sealcluster.host.facts import TOOLS
 from sealcluster.render.static_pods import haproxy_files, lvscare_files
 from sshkit.machine import OURS, digest, job, machine
 
@@ -61,7 +61,7 @@ async def test_the_facts_of_a_bare_machine_have_its_identity_and_resources(m1):
     assert facts.memory_mib > 100
     assert facts.disks["/var/lib"].total >= facts.disks["/var/lib"].free > 0
     assert m1.sshd.port in facts.listening
-    assert facts.tools_missing == {tool for tool in TOOLS.split() if shutil.which(tool, path=PATH) is None}
+    assert facts.tools_missing == {tool for tool in USUAL_COMMANDS.split() if shutil.which(tool, path=PATH) is None}
     assert (facts.owner, facts.fence, facts.journal, facts.jobs, facts.parts) == (None, 0, {}, {}, frozenset())
     assert (facts.hosts_block, facts.etcd, facts.leftovers) == (None, None, ())
     assert abs(facts.skew) < 0.5

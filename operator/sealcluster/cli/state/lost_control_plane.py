@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import AsyncIterator, Collection, Mapping
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
+from typing import Any
 
 from sealcluster.cli.state import private_files
-from sealcluster.core.builtin import Origin
-from sealcluster.core.images import ImageInfo
-from sealcluster.core.ports import Images, Progress, PullAuth
+from sealcluster.core.ports import Images
 
 FOLDER = "rebuild"
 
@@ -41,42 +40,9 @@ class ImagesAndSnapshot:
         self._images = images
         self._directory = directory
 
-    async def resolve(
-        self,
-        name: str,
-        ref: str,
-        arch: str,
-        auth: PullAuth,
-        progress: Progress | None = None,
-        *,
-        digest: str = "",
-        user: object = None,
-        origin: Origin | None = None,
-    ) -> ImageInfo:
-        """As in `Images`."""
-        return await self._images.resolve(name, ref, arch, auth, progress, digest=digest, user=user, origin=origin)
-
-    async def stored(
-        self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
-    ) -> ImageInfo | None:
-        """As in `Images`."""
-        return await self._images.stored(name, ref, arch, auth, digest=digest, user=user, origin=origin)
-
-    async def has(self, digest: str, user: object) -> bool:
-        """As in `Images`."""
-        return await self._images.has(digest, user)
-
-    async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
-        """As in `Images`."""
-        return await self._images.receive(digest, limit, blocks, name=name, ref=ref, user=user)
-
-    async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
-        """As in `Images`."""
-        return await self._images.newest_patches(ref, auth)
-
-    async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:
-        """As in `Images`."""
-        await self._images.release(user, keep)
+    def __getattr__(self, name: str) -> Any:
+        """Leaves everything but `open_part` to the images."""
+        return getattr(self._images, name)
 
     @asynccontextmanager
     async def open_part(self, digest: str) -> AsyncIterator[Path]:
