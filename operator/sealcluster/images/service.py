@@ -21,7 +21,7 @@ from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.upgrade_path import newest_patches
 from sealcluster.images import bundles, cluster_image
 from sealcluster.images.assembly.archive_writer import StoredImage
-from sealcluster.images.assembly.build_context import BuildContext
+from sealcluster.images.assembly.build_context import BuildContext, together
 from sealcluster.images.assembly.push import push
 from sealcluster.images.assembly.sources import Sources
 from sealcluster.images.builtin import builder, releases
@@ -449,11 +449,7 @@ class ImageService:
         self._expected[blobs] = size
         try:
             await self._run(self._make_room, 0)
-            async with asyncio.TaskGroup() as group:
-                for layer in missing:
-                    group.create_task(pull(layer))
-        except BaseExceptionGroup as errors:
-            raise errors.exceptions[0] from None
+            await together(pull(layer) for layer in missing)
         finally:
             del self._expected[blobs]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import Executor
 from dataclasses import dataclass
 from datetime import timedelta
@@ -77,6 +77,13 @@ class RegistryClient:
             wait_jitter=settings.first_wait,
         )
 
+    async def _send(self, method: str, url: URL, login: Login, headers: Mapping[str, str], what: str, body: bytes | None = None) -> None:
+        """Send a request of whose answer only the status matters."""
+        async for attempt in self._retries():
+            with attempt:
+                async with self._transport.request(method, url, login, headers, what, body):
+                    pass
+
     async def manifest(self, ref: RegistryReference, tag_or_digest: str, credentials: tuple[str, str] | None) -> tuple[str, bytes]:
         """Return the digest (hex) and content of a manifest or index, by tag or digest (`sha256:…`)."""
         what = str(ref)
@@ -142,19 +149,13 @@ class RegistryClient:
 
     async def probe(self, url: str, login: Login, what: str) -> None:
         """Ask for the first byte of a file. Some servers that deliver a file refuse HEAD."""
-        async for attempt in self._retries():
-            with attempt:
-                async with self._transport.request("GET", URL(url, encoded=True), login, {"Range": "bytes=0-0"}, what):
-                    pass
+        await self._send("GET", URL(url, encoded=True), login, {"Range": "bytes=0-0"}, what)
 
     async def has_blob(self, ref: RegistryReference, blob: Descriptor, credentials: tuple[str, str] | None) -> bool:
         """Return whether the repository has a blob. Some registries refuse to answer for a repository that does not exist yet."""
         url = self._transport.url(ref.host, f"{ref.repository}/blobs/sha256:{blob.digest}")
         try:
-            async for attempt in self._retries():
-                with attempt:
-                    async with self._transport.request("HEAD", url, Login(ref.host, ref.repository, credentials), {}, str(ref)):
-                        pass
+            await self._send("HEAD", url, Login(ref.host, ref.repository, credentials), {}, str(ref))
         except (ImageNotFound, ImageAuthFailed):
             return False
         return True
@@ -162,10 +163,7 @@ class RegistryClient:
     async def begin_upload(self, ref: RegistryReference, credentials: tuple[str, str] | None) -> None:
         """Open an upload and leave it empty, which only those who may push can do. Registries discard such uploads."""
         start = self._transport.url(ref.host, f"{ref.repository}/blobs/uploads/")
-        async for attempt in self._retries():
-            with attempt:
-                async with self._transport.request("POST", start, Login(ref.host, ref.repository, credentials), {}, str(ref), b""):
-                    pass
+        await self._send("POST", start, Login(ref.host, ref.repository, credentials), {}, str(ref), b"")
 
     async def put_blob(self, ref: RegistryReference, blob: Descriptor, credentials: tuple[str, str] | None) -> None:
         """Upload a blob of the store."""
@@ -185,10 +183,7 @@ class RegistryClient:
         """Upload a manifest or index."""
         url = self._transport.url(ref.host, f"{ref.repository}/manifests/{tag_or_digest}")
         login = Login(ref.host, ref.repository, credentials)
-        async for attempt in self._retries():
-            with attempt:
-                async with self._transport.request("PUT", url, login, {"Content-Type": media_type}, str(ref), data):
-                    pass
+        await self._send("PUT", url, login, {"Content-Type": media_type}, str(ref), data)
 
     async def _download(self, download: _Download) -> None:
         partial = download.partial
