@@ -74,7 +74,7 @@ OWNERS = {
         "phases/steps/power_request.py",
         "phases/steps/switching.py",
         "rules/power/",
-        "engine/dead_host_monitor.py",
+        "engine/monitors/volumes.py",
         "rules/generations.py",
     ),
 }
