@@ -24,7 +24,6 @@ AVOIDED = {
 }
 EXEMPT = {
     "rules/add_ons/losses.py": "its texts are part of the digest with which people acknowledge a loss of data",
-    "engine/add_on_monitor.py": "two remarks still say definitions",
     "rules/power/": "its messages still say switch",
     "phases/power.py": "its titles still say switch",
 }

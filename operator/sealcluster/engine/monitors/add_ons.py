@@ -158,9 +158,9 @@ async def _with_neighbours(api: Workload, facts: AddOnFacts, inventory: Inventor
     """Return `facts` with what the add-on shares with others, and the installations that it runs beside."""
     remarks = [second_installation(name) for name in inventory.beside if await api.find_object(inventory_id(name))]
     if definitions := sorted(key.name for key in inventory.shared if key.kind == DEFINITION):
-        remarks.append(f"these definitions are not its own, and are not upgraded: {short_list(definitions)}")
+        remarks.append(f"these CRDs are not its own, and are not upgraded: {short_list(definitions)}")
     if outdated := sorted(key.name for key in inventory.outdated):
-        remarks.append(f"these definitions were left as they are, because the new ones lack a stored version: {short_list(outdated)}")
+        remarks.append(f"these CRDs were left as they are, because the new ones lack a stored version: {short_list(outdated)}")
     missing = [str(key) for key in sorted(inventory.shared) if await api.find_object(key) is None]
     return replace(facts, missing=tuple(missing), remark="; ".join(map(printable, remarks)))
 
