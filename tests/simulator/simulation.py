@@ -16,6 +16,7 @@ from sealcluster.engine.engine import Engine
 from sealcluster.engine.polling import Pace
 from sealcluster.engine.ports import Desired, Ports
 from sealcluster.status.report import Report
+from simulator import reused_results
 from simulator.clock import OWNER, VirtualClock
 from simulator.effects import CountedBackups, CountedBmcs, CountedHosts, CountedManagement, CountedWorkloads, Crash, CrashAt, Effects
 from simulator.endless_waits import WaitChecks
@@ -87,6 +88,8 @@ class Simulation:
         self.on_report: Callable[[Report], None] = lambda _report: None
         self.wrap: Callable[[Ports], Ports] = lambda ports: ports
         """Changes the ports of each new operator."""
+        self.replans = reused_results.is_sampled(seed)
+        """True if each pass is compared with planning everything."""
         self.password = "secret"
         """That of the machines, while no fault has changed it."""
         asyncio.get_running_loop().set_exception_handler(self._unhandled)
@@ -156,6 +159,8 @@ class Simulation:
         def listen(report: Report) -> None:
             effects.alive()
             waits.check(report)
+            for violation in reused_results.outdated(report.view) if self.replans else ():
+                self.model.violate(violation)
             operator.reports.append(report)
             self.on_report(report)
 

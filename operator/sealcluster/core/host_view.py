@@ -10,6 +10,7 @@ from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
+from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import InventoryEntry, Outage, Step
 
 if TYPE_CHECKING:
@@ -24,9 +25,13 @@ def unless_ended(outage: Outage | None) -> Outage | None:
     return None if outage is None or outage.step == Step.ENDED else outage
 
 
-@dataclass(frozen=True, slots=True)
+@with_clocks
+@dataclass(frozen=True)
 class HostView:
-    """One host: its entry in the spec and in the inventory, and its last observation or the error that prevented it."""
+    """One host: its entry in the spec and in the inventory, and its last observation or the error that prevented it.
+
+    The fields that change with time alone are not compared (see `core.reuse`).
+    """
 
     name: str
     spec: Host | None = None
@@ -46,37 +51,37 @@ class HostView:
     """True if a certificate authority that was replaced has signed that certificate."""
     renewals: Mapping[str, float] = field(default_factory=dict)
     """When each of the host's leaf certificates is to be renewed."""
-    clock: float | None = None
+    clock: float | None = field(default=None, compare=False)
     """The host's own clock now: what it showed at the last observation, plus the time since then on a clock that never jumps."""
     failures: int = 0
     """Failed observations since the last successful one."""
-    unreachable_for: float = 0.0
+    unreachable_for: float = field(default=0.0, compare=False)
     """Seconds since the first of these failures."""
-    unchanged_for: Mapping[str, float] = field(default_factory=dict)
+    unchanged_for: Mapping[str, float] = field(default_factory=dict, compare=False)
     """By file name of a static pod: seconds between the first and the last observation of its manifest as it is now, present or missing.
     An operator that restarts begins at 0."""
-    etcd_down_for: float = 0.0
+    etcd_down_for: float = field(default=0.0, compare=False)
     """Seconds between the first and the last observation in a row that found no healthy etcd member on the host."""
     node_missing: int = 0
     """Observations in a row in which the host was joined and the cluster's API had no Node of its name."""
-    node_missing_for: float = 0.0
+    node_missing_for: float = field(default=0.0, compare=False)
     """Seconds since the first of these observations."""
     node_replaced: bool = False
     """True if the host's Node was deleted and registered again since the host joined and booted, and the new Node has another pod network than the
     bridge on the host."""
-    node_stale_for: float = 0.0
+    node_stale_for: float = field(default=0.0, compare=False)
     """Seconds for which its kubelet has certainly been silent; 0 unless its Node is stale."""
-    silent_for: float | None = None
+    silent_for: float | None = field(default=None, compare=False)
     """Seconds for which nothing has answered at its SSH port. None if something has, or if the port could not be tried."""
-    facts_age: float = 0.0
+    facts_age: float = field(default=0.0, compare=False)
     """Seconds since the observation of `facts` began."""
     outage: Outage | None = None
     """Its outage, unless that has ended."""
-    activities: frozenset[Activity] = field(init=False, compare=False)
-    """What it is busy with."""
 
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "activities", host_activities(self))
+    @cached_property
+    def activities(self) -> frozenset[Activity]:
+        """What it is busy with."""
+        return host_activities(self)
 
     def with_outage(self, outage: Outage | None) -> HostView:
         """A copy with this record of an outage."""
@@ -87,14 +92,14 @@ class HostView:
         """True if nothing has answered at its SSH port. A refused login or connection is an answer."""
         return self.silent_for is not None
 
-    @property
+    @cached_property
     def roles(self) -> tuple[str, ...]:
         """Roles in the spec; for a removed host, those on record."""
         if self.spec is not None:
             return tuple(str(r) for r in self.spec.roles)
         return self.entry.roles if self.entry else ()
 
-    @property
+    @cached_property
     def is_control_plane(self) -> bool:
         """True for a control-plane host."""
         if self.spec is not None:
@@ -106,7 +111,7 @@ class HostView:
         """True if the host was claimed as a control-plane host, whatever the spec says now."""
         return "control-plane" in self.entry.roles if self.entry else self.is_control_plane
 
-    @property
+    @cached_property
     def leaving(self) -> bool:
         """True if the host must leave: it was removed from the spec, its role changed, or its removal has begun."""
         return self.entry is not None and (self.spec is None or self.entry.leaving or self.is_control_plane != self.was_control_plane)
@@ -122,7 +127,7 @@ class HostView:
         expected = self.entry is not None and self.entry.drained_for_update and self.unreachable_for < BOOT_TIME
         return expected and self.error is not None and not self.error.terminal
 
-    @property
+    @cached_property
     def set_aside(self) -> bool:
         """True for a host in maintenance. The cluster is judged without it. To choose a host for an action, ask its `Permit`."""
         return Activity.MAINTENANCE in self.activities
@@ -145,7 +150,7 @@ class HostView:
         forwarded = self.spec is not None and self.spec.forwarded
         return self.address if self.address.rpartition(".")[2].isdigit() and not forwarded else self.node_ip
 
-    @property
+    @cached_property
     def node_ip(self) -> str:
         """Address inside the cluster; empty while a new host that the spec gives by name has not answered.
 

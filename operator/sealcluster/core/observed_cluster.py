@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import cached_property
 from typing import TYPE_CHECKING
 
 from sealcluster.api.remedies import ManagedBy
@@ -25,6 +24,7 @@ from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI
+from sealcluster.core.reuse import Results, cached_property, with_clocks
 from sealcluster.core.state import StateRecord
 from sealcluster.core.waits import Wait, for_health
 
@@ -71,9 +71,13 @@ class BackupView:
     """Why the last observation failed. `found` is then from an earlier one."""
 
 
+@with_clocks
 @dataclass(frozen=True)
 class ObservedCluster:
-    """The spec, the records and the observations. `core.view.ClusterView` adds what differs between them."""
+    """The spec, the records and the observations. `core.view.ClusterView` adds what differs between them.
+
+    The fields that change with time alone are not compared (see `core.reuse`).
+    """
 
     name: str
     namespace: str
@@ -107,13 +111,13 @@ class ObservedCluster:
     """Running actions by queue."""
     failures: Mapping[str, Failure] = field(default_factory=dict)
     """By the key of the failed action."""
-    now: float = 0.0
+    now: float = field(default=0.0, compare=False)
     """Wall clock of the operator, for certificates and the hosts' clocks."""
-    monotonic: float = 0.0
+    monotonic: float = field(default=0.0, compare=False)
     """Seconds on a clock that never jumps, for intervals."""
-    observed_for: float = 0.0
+    observed_for: float = field(default=0.0, compare=False)
     """Seconds since this operator began to observe the cluster."""
-    calm_for: float = math.inf
+    calm_for: float = field(default=math.inf, compare=False)
     """Seconds since the API was last unreadable, or many hosts failed together. Nodes need time to recover from that."""
     own_boot_id: str = ""
     """Boot ID of the machine on which this process runs; empty: unknown."""
@@ -146,6 +150,16 @@ class ObservedCluster:
     """Problems of the observation itself that concern no single host, such as a missing pull secret."""
     hold: Hold | None = None
     """Set while the records may be older than the cluster, or another manager has it."""
+
+    @cached_property
+    def results(self) -> Results:
+        """What `reusable` functions have derived from this view, or from an equal one before it."""
+        return {}
+
+    def continue_from(self, former: ObservedCluster | None) -> None:
+        """Share the results of a former view if only the clocks differ."""
+        if former is not None and self == former:
+            object.__setattr__(self, "results", former.results)
 
     def clock_of(self, host: HostView) -> float:
         """The host's clock, which its journal and its certificates go by. The operator's own clock may have jumped since the observation."""
@@ -239,7 +253,7 @@ class ObservedCluster:
 
         A host that has been down for REGISTRY_PATIENCE is the last choice. In a redundant cluster there is one, and the others copy from it.
         """
-        down = {h.name for h in self.desired if h.unreachable_for >= REGISTRY_PATIENCE and self.down(h)}
+        down = {h.name for h in self.desired if self.down(h) and h.unreachable_for >= REGISTRY_PATIENCE}
         named = tuple(h for h in self.desired if "registry" in h.roles)
         if named:
             return tuple(sorted(named, key=lambda h: h.name in down))[: 1 if self.redundant else None]

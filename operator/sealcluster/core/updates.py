@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import cached_property
 
 from sealcluster import api
 from sealcluster.core.api_server_files import digests, present_digests, wanted_files
@@ -24,6 +23,7 @@ from sealcluster.core.journal_steps import (
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import KUBELET_REFUSED, File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
+from sealcluster.core.reuse import cached_property
 
 
 @dataclass(frozen=True)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from functools import cached_property, partial
+from functools import partial
 
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ObservedCluster
+from sealcluster.core.reuse import cached_property
 from sealcluster.core.updates import Updates
 
 

@@ -1,6 +1,6 @@
 """The reconcile loop of one cluster: observe, plan, run actions, report.
 
-Every phase plans on every pass, and an action starts as soon as its preconditions were observed. After an action,
+Every pass has a plan of every phase, and an action starts as soon as its preconditions were observed. After an action,
 only the hosts that it changed are observed again. The engine keeps nothing in memory that it could not observe again
 after a crash.
 """
@@ -300,6 +300,7 @@ class Engine:
             began = monotonic()
             self._resolver.forget_outdated()
             view = self._observer.view(self._scheduler.running)
+            view.continue_from(self._reported)
             if await self._guard.review(view):
                 continue
             plans = self._planner.plans(view)

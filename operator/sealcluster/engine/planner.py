@@ -1,4 +1,4 @@
-"""Asks every phase for its plan on every pass. A phase that cannot plan does not stop the others."""
+"""Gets the plan of every phase for each pass. A phase that cannot plan does not stop the others."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import SealError
 from sealcluster.core.plan import Action, PhasePlan, Problem
+from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
 from sealcluster.phases.adopt import Adopt
@@ -79,6 +80,12 @@ def all_actions(plans: Mapping[str, PhasePlan]) -> Iterator[Action]:
         yield from plan.actions
 
 
+@reusable
+def _plan(view: ClusterView, phase: Phase) -> PhasePlan:
+    """Return the phase's plan. The phase plans again only if the view has changed, or if it has read a clock."""
+    return phase.plan(view)
+
+
 def all_plans(
     phases: Mapping[str, Phase],
     view: ClusterView,
@@ -93,7 +100,7 @@ def all_plans(
     messages: set[str] = set()
     for name, phase in phases.items():
         try:
-            plans[name] = phase.plan(view)
+            plans[name] = _plan(view, phase)
             continue
         except SealError as error:
             problem = Problem(error.reason, error.message, error.host or "", name, error.remedy, cluster=not error.host)

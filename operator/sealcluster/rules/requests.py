@@ -12,6 +12,8 @@ REFUSE = ActionType("refuse", "record the refusal of a request", Stops.NOTHING)
 
 def requested(view: ClusterView, annotation: str) -> str:
     """Return the annotation's value if it is still to be carried out. A served one is empty, like an absent one."""
+    if annotation not in view.annotations:  # without a look at the clock, the phase's plan can be reused
+        return ""
     return requests.open_request(view.state, view.annotations, annotation, view.now)
 
 

@@ -20,6 +20,7 @@ from sealcluster.core.masking import SecretMask
 from sealcluster.core.permits import Input
 from sealcluster.core.plan import CONNECT, Action, PhasePlan, Problem
 from sealcluster.core.quorum import etcd_state
+from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases import Phase
@@ -31,6 +32,8 @@ from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
+
+_NO_PLAN = PhasePlan()
 
 
 @dataclass(frozen=True, slots=True)
@@ -358,6 +361,11 @@ def _first_blocker(problems: tuple[Problem, ...]) -> Cause | None:
     return Cause(terminal[0].reason, f"{terminal[0].message}{remedy}{more}")
 
 
+@reusable
+def _conditions(view: ClusterView, phase: Phase, plan: PhasePlan) -> Mapping[C, ConditionValue]:
+    return phase.conditions(view, plan)
+
+
 def _details(
     view: ClusterView, phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], problems: tuple[Problem, ...]
 ) -> dict[C, ConditionValue]:
@@ -369,7 +377,7 @@ def _details(
     details.update(_control_plane(view))
     details[C.NETWORK_HEALTHY] = _network(view)
     for name, phase in phases.items():
-        details.update(phase.conditions(view, plans.get(name, PhasePlan())))
+        details.update(_conditions(view, phase, plans.get(name, _NO_PLAN)))
     if view.initialized and not view.images:  # without the images nobody knows what should be on the hosts
         for kind in (C.REGISTRY_AVAILABLE, C.ENDPOINT_REACHABLE):
             if kind in details and details[kind].status is ConditionStatus.FALSE:
@@ -394,6 +402,7 @@ def _counted(number: int, what: str) -> str:
     return f"{number} {what}{'' if number == 1 else 's'}"
 
 
+@reusable
 def _control_plane(view: ClusterView) -> dict[C, ConditionValue]:
     if not view.initialized:
         missing = ConditionValue.false(Reason.PROVISIONING, "it is not adopted yet" if view.adopted else "kubeadm init has not run yet")
