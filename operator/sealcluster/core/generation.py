@@ -9,6 +9,7 @@ from __future__ import annotations
 import hmac
 import re
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 
 from sealcluster.core.digest import digest
 
@@ -48,14 +49,15 @@ class Generation:
         """``<number>:<digest>``. Two copies of the records may reach the same number with different changes."""
         return f"{self.number}:{digest(str(self))[:12]}"
 
-    @classmethod
-    def parse(cls, text: str) -> Generation | None:
+    @staticmethod
+    @lru_cache(256)
+    def parse(text: str) -> Generation | None:
         """The generation with this text; None for any other text."""
         found = _TEXT.fullmatch(text.strip())
         if found is None:
             return None
         parts = (word.partition("=") for word in found[3].split())
-        return cls(int(found[1]), found[2], tuple((name, value) for name, _, value in parts), found[4] or "")
+        return Generation(int(found[1]), found[2], tuple((name, value) for name, _, value in parts), found[4] or "")
 
 
 def new_manager(holder: str, *unique: str | int) -> str:

@@ -24,7 +24,7 @@ from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI
-from sealcluster.core.reuse import Results, cached_property, with_clocks
+from sealcluster.core.reuse import LastResults, Results, cached_property, with_clocks
 from sealcluster.core.state import StateRecord
 from sealcluster.core.waits import Wait, for_health
 
@@ -57,6 +57,10 @@ def is_add_on(spec: SealClusterSpec, image: ImageInfo) -> bool:
     entry = spec.image(image.name)
     has_commands = entry is not None and entry.args is not None
     return image.type == "application" and image.labels.get(ADD_ON) == "true" and not has_commands
+
+
+def _digest_of_tree(tree: RegistryTree) -> str:
+    return digest(tree.digest_source)
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,6 +154,8 @@ class ObservedCluster:
     """Problems of the observation itself that concern no single host, such as a missing pull secret."""
     hold: Hold | None = None
     """Set while the records may be older than the cluster, or another manager has it."""
+    cached: LastResults = field(default_factory=LastResults, repr=False)
+    """Calls functions whose arguments rarely change, such as the spec, the images or the keys."""
 
     @cached_property
     def results(self) -> Results:
@@ -396,12 +402,17 @@ class ObservedCluster:
     def registry_tree(self) -> RegistryTree:
         """Content of the cluster's registry: that of all images, and of the versions that control planes take before, for the architectures of all
         hosts. A host whose architecture is unknown may have any."""
-        return registry_content(self._served_images)
+        return self.cached(registry_content, self._served_images)
+
+    @cached_property
+    def registry_digest(self) -> str:
+        """Identity of that content."""
+        return self.cached(_digest_of_tree, self.registry_tree)
 
     @cached_property
     def deliveries(self) -> Mapping[str, tuple[str, ...]]:
         """The deliveries of which `registry_tree` consists: the paths of their links, by ID."""
-        return deliveries_of(self._served_images)
+        return self.cached(deliveries_of, self._served_images)
 
     @cached_property
     def _served_images(self) -> Mapping[str, tuple[ImageInfo, ...]]:

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from dataclasses import fields
 from functools import wraps
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, Generic, TypeVar, TypeVarTuple, cast
 
 T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
 F = TypeVar("F", bound=Callable[..., Any])
 
 Results = dict[tuple[Hashable, ...], Any]
@@ -79,3 +80,17 @@ def reusable(function: F) -> F:
         return value
 
     return cast("F", reuse)
+
+
+class LastResults:
+    """The last result of each pure function that it has called. All views of a cluster share one, so it outlasts their changes."""
+
+    def __init__(self) -> None:
+        self._last: dict[Callable[..., Any], tuple[tuple[Any, ...], Any]] = {}
+
+    def __call__(self, function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+        """Call the function, unless its last call had equal arguments. Callers must change neither those nor the result."""
+        last = self._last.get(function)
+        result: T = last[1] if last is not None and last[0] == arguments else function(*arguments)
+        self._last[function] = arguments, result
+        return result

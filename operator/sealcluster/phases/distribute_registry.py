@@ -178,7 +178,7 @@ class DistributeRegistry(Phase):
         tree = view.registry_tree
         root = paths.registry_tree(view.name)
         blobs = tuple(blob.digest for blob in tree.blobs)
-        identity = digest(tree.digest_source)
+        identity = view.registry_digest
         if host.running(TREE_JOB, identity):
             missing = frozenset[str]()  # the running job moves them
         elif str(view.spec.registry.distribution) == "Sync":
@@ -194,7 +194,7 @@ class DistributeRegistry(Phase):
         A commit checks for missing blobs again, because the host's store may have lost some in a reboot.
         """
         places = view.registry_tree.places()
-        identity = digest(view.registry_tree.digest_source)
+        identity = view.registry_digest
         blobs = tuple(places)
         missing = tuple(sorted(await context.executor.missing(host.name, blobs, paths.registry_tree(view.name))))
         is_incomplete = bool(missing) and not host.running(TREE_JOB, identity)  # a running commit moves the blobs
@@ -348,7 +348,7 @@ def _next_step_of_copy(view: ClusterView, host: HostView, sources: list[HostView
         if not sources:
             return None
         why = "pulls must go on without the other registry hosts"
-        if host.done(COPY_JOB, digest(view.registry_tree.digest_source)):
+        if host.done(COPY_JOB, view.registry_digest):
             return Action(phase, COMMIT, host.name, why=why, job=TREE_JOB, housekeeping=True)
         waiting_for = None if running_job(host, COPY_JOB) else reason_to_postpone_copy(view, sources[0])
         return Action(
@@ -380,7 +380,7 @@ def _commit_job(view: ClusterView, blobs: tuple[str, ...]) -> Job:
         deliveries=tuple(view.deliveries.items()),
         adopted=view.state.adopted,
     )
-    return Job(TREE_JOB, digest(tree.digest_source), op)
+    return Job(TREE_JOB, view.registry_digest, op)
 
 
 def _start_script(view: ClusterView, host: HostView) -> str:

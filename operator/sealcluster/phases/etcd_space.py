@@ -87,9 +87,11 @@ class EtcdSpace(Phase):
 
         A command that ends soon begins none, and neither does a cluster that is unhealthy or being updated.
         """
-        if view.observed_for < STARTUP_DELAY or not view.healthy or view.updates.outdated:
+        if not view.healthy or view.updates.outdated:
             return PhasePlan()
         due = [name for name, etcd in in_quorum(view).items() if self._is_due(view, view.hosts[name], etcd.database)]
+        if not due or view.observed_for < STARTUP_DELAY:
+            return PhasePlan()
         why = "much of its database is unused"
         actions = [Action(self.name, DEFRAGMENT, name, why=why, job=DEFRAGMENT_JOB, housekeeping=True) for name in due]
         return self._plan_one_of(view, actions)

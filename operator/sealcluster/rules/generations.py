@@ -21,6 +21,7 @@ from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import open_request, with_refusal, with_served_digests
+from sealcluster.core.reuse import reusable
 from sealcluster.core.state import Refusal, StateRecord, Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
@@ -89,6 +90,7 @@ def keys_digest(pki: PKI | None) -> str:
     return _short_digest(key_parts(pki)) if pki is not None else ""
 
 
+@reusable
 def other_parts(view: ClusterView) -> dict[str, str]:
     """Return the digests of all parts of the records but the spec. What cannot be read now is left out."""
     state = view.state
@@ -102,7 +104,7 @@ def other_parts(view: ClusterView) -> dict[str, str]:
     if served := state.served.get(POWER_ANNOTATION):
         parts[_POWER] = served[-1]
     if view.pki is not None:
-        parts |= key_parts(view.pki)
+        parts |= view.cached(key_parts, view.pki)
     return parts
 
 

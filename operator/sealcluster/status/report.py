@@ -377,7 +377,8 @@ def _details(
     details.update(_control_plane(view))
     details[C.NETWORK_HEALTHY] = _network(view)
     for name, phase in phases.items():
-        details.update(_conditions(view, phase, plans.get(name, _NO_PLAN)))
+        if type(phase).conditions is not Phase.conditions:  # most phases have none
+            details.update(_conditions(view, phase, plans.get(name, _NO_PLAN)))
     if view.initialized and not view.images:  # without the images nobody knows what should be on the hosts
         for kind in (C.REGISTRY_AVAILABLE, C.ENDPOINT_REACHABLE):
             if kind in details and details[kind].status is ConditionStatus.FALSE:

@@ -18,6 +18,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import File
+from sealcluster.core.reuse import reusable
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.readers import yaml_reader
@@ -60,6 +61,7 @@ class AddOn:
         return digest_items(self.inputs.items())
 
 
+@reusable
 def wanted_add_on(view: ClusterView, name: str) -> AddOn:
     """Return the add-on with this name. Raises TerminalError if its values or templates cannot be read."""
     # Each architecture has an image of its own. All have the same manifests.

@@ -129,13 +129,12 @@ def _judge_workloads(view: ClusterView, image: ImageInfo, facts: AddOnFacts | No
         return Verdict(AddOnState.DEGRADED, "no API server answers")
     if facts is None:
         return Verdict(AddOnState.STARTING, "it has not been observed yet")
-    age = abs(view.now - applied_at)
     if facts.unready:
-        state = AddOnState.STARTING if age < START_TIME and not facts.failing else AddOnState.DEGRADED
+        state = AddOnState.STARTING if abs(view.now - applied_at) < START_TIME and not facts.failing else AddOnState.DEGRADED
         others = f" (and {len(facts.unready) - 1} more)" if len(facts.unready) > 1 else ""
         return Verdict(state, facts.unready[0] + others)
     may_report = not add_on_name(image.ref)  # the custom resources of the built-in add-ons are only settings
-    if facts.silent and may_report and age < REPORT_TIME:
+    if facts.silent and may_report and abs(view.now - applied_at) < REPORT_TIME:
         return Verdict(AddOnState.STARTING, f"{facts.silent[0]} has not said yet whether it is ready")
     text = f"{facts.workloads} of {facts.workloads} workloads are ready" if facts.workloads else ""
     return Verdict(AddOnState.READY, "; ".join(filter(None, (text, facts.remark))))
