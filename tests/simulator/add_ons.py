@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import cache
 from typing import Any
 
 import yaml
@@ -53,6 +54,7 @@ def _common(name: str, version: str) -> Sequence[Object]:
     return [*objects, *former] if version == "v1" else objects
 
 
+@cache
 def _shop(version: str) -> dict[str, str]:
     """Its objects are listed in an order in which they cannot be applied."""
     service = {"namespace": "shop", "name": "shop"}
@@ -67,6 +69,7 @@ def _shop(version: str) -> dict[str, str]:
     return {"manifests/shop.yaml.tmpl": yaml.safe_dump_all(objects), "values.yaml": f"greeting: {DEFAULT_GREETING}\n"}
 
 
+@cache
 def _blog(version: str) -> dict[str, str]:
     return {
         "charts/blog/Chart.yaml": "name: blog\n",

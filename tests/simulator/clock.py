@@ -34,9 +34,12 @@ class _JumpingSelector(selectors.DefaultSelector):
     def __init__(self) -> None:
         super().__init__()
         self.jump: Callable[[float | None], None] = lambda _seconds: None
+        self.has_signal_handlers: Callable[[], bool] = lambda: False
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        ready = super().select(0)
+        # Unless signals have handlers, the loop's own pipe says nothing new.
+        is_needed = timeout is None or self.has_signal_handlers() or len(self.get_map()) > 1
+        ready = super().select(0) if is_needed else []
         if not ready and (timeout is None or timeout > 0):
             self.jump(timeout)
         return ready
@@ -52,6 +55,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         super().__init__(selector)
         self._clock_resolution = 1e-6  # a jump may end slightly before its timer (floating point)
         selector.jump = self._jump
+        selector.has_signal_handlers = lambda: bool(self._signal_handlers)  # type: ignore[attr-defined]  # private
 
     def create_task(  # type: ignore[override]  # typeshed says `name: object`; every caller passes text
         self, coro: Any, *, name: str | None = None, context: contextvars.Context | None = None, **options: Any

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 
 from sealcluster.core.authorities import certificates, in_use, keys, replaced
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
@@ -114,6 +115,7 @@ class ModelCerts:
         return right and self._sans(node, name) <= set(content["sans"])
 
     @staticmethod
+    @lru_cache(256)
     def _signature(pki: PKI, name: str) -> dict[str, str]:
         """The CA that signs now, and the former one that the link leads to."""
         pair: tuple[str, str] = getattr(pki, _ISSUER.get(name, "ca"))

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import base64
+import pickle
 import re
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 import yaml
@@ -58,10 +60,21 @@ class JoinConfig:
     """The token with which kubeadm asks for the ConfigMap cluster-info. Empty: it asks anonymously."""
 
 
+def load_all(text: str | bytes) -> list[Any]:
+    """Return the documents of a YAML stream. Callers may change them."""
+    documents: list[Any] = pickle.loads(_parsed(text))
+    return documents
+
+
+@lru_cache(256)
+def _parsed(text: str | bytes) -> bytes:
+    return pickle.dumps(list(yaml.load_all(text, yaml.CSafeLoader)))
+
+
 def documents(config: bytes) -> dict[str, dict[str, Any]]:
     """Documents by kind. Raises `Failed` for invalid YAML, as kubeadm does."""
     try:
-        found = {d["kind"]: d for d in yaml.load_all(config, yaml.CSafeLoader) if d}
+        found = {d["kind"]: d for d in load_all(config) if d}
     except (yaml.YAMLError, KeyError, TypeError) as error:
         raise Failed(1, f"error unmarshaling configuration: {error}") from error
     return found
@@ -111,7 +124,7 @@ def read_join(config: bytes, found: bytes, hostname: str, address: str) -> JoinC
     discovery = join.get("discovery") or {}
     if (discovery.get("file") or {}).get("kubeConfigPath") != DISCOVERY_FILE:
         raise Failed(1, "couldn't find a valid discovery configuration")
-    kubeconfig = yaml.safe_load(found)
+    kubeconfig = load_all(found)[0]
     cluster = kubeconfig["clusters"][0]["cluster"]
     control_plane = join.get("controlPlane") is not None
     node = _node(join, (join.get("controlPlane") or {}).get("localAPIEndpoint") or {}, hostname, address)

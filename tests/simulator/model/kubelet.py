@@ -29,7 +29,7 @@ _MANAGERS = {"cpu_manager_state": ("cpuManagerPolicy", "none"), "memory_manager_
 
 def settings(machine: Machine) -> dict[str, Any]:
     """Return the kubelet's configuration on the disk."""
-    return yaml.load(machine.files.text(CONFIG), yaml.CSafeLoader) or {}
+    return next(iter(configs.load_all(machine.files.text(CONFIG))), None) or {}
 
 
 def proven_config(machine: Machine) -> str:

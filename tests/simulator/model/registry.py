@@ -15,6 +15,8 @@ from sealcluster.core.deliveries import Delivery, Moment, images_named_by
 DEBUG_PORT = 5001
 """The registries of real images listen here too, on all addresses."""
 
+_images_named_by = lru_cache(256)(images_named_by)
+
 
 def container_image(image: str, arch: str) -> bytes:
     """What stands for the manifest of a container image for this architecture."""
@@ -89,7 +91,7 @@ class Tree:
     def recorded(self) -> Iterator[Delivery]:
         """Yield the deliveries as a host reports them."""
         for name, links in sorted(self.deliveries.items()):
-            yield Delivery(name, images_named_by(links), self.unneeded.get(name))
+            yield Delivery(name, _images_named_by(tuple(links)), self.unneeded.get(name))
 
     def push(self, image: str) -> None:
         """A person pushes an image of their own under this ``name:tag``."""
